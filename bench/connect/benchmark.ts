@@ -99,15 +99,21 @@ async function measure(client: Client, postgres: Postgres, connector: ChildProce
   const rate = async (): Promise<number> => {
     const startedMs = performance.now()
     missing += rows
-    await until('all rows are committed', async () => missing <= 0, 5)
+    for (let before = missing; missing > 0; before = missing)
+      await until('more rows are committed', async () => missing < before, 5)
     if (missing < 0) throw new Error(`${-missing} rows came twice`)
     return (1000 * rows) / (performance.now() - startedMs)
   }
   const backlogRate = async (): Promise<number> => {
-    // The connector is frozen meanwhile, or the inserts would set the pace.
-    connector.kill('SIGSTOP')
-    await insert(postgres, given)
-    connector.kill('SIGCONT')
+    const senders = "SELECT pid FROM pg_stat_activity WHERE wait_event ILIKE 'WalSenderWaitForWal'"
+    let sender = Number.NaN
+    await until(
+      'the connector waits for changes',
+      async () => (sender = Number((await postgres.query(senders))[0]?.['pid'])) > 0,
+    )
+    // PostgreSQL's sender is frozen meanwhile, or the inserts would set the pace.
+    process.kill(sender, 'SIGSTOP')
+    await insert(postgres, given).finally(() => process.kill(sender, 'SIGCONT'))
     return rate()
   }
   await until('the snapshot begins', async () =>

@@ -21,8 +21,6 @@ export interface Stage extends Places {
 /** Without these, Debezium sleeps for half a second whenever its queue is empty, and sends batches of 16 KiB. */
 const tuning = {
   'poll.interval.ms': '10',
-  'max.batch.size': '8192',
-  'max.queue.size': '32768',
   'producer.override.batch.size': '262144',
 }
 
