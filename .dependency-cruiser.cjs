@@ -110,6 +110,20 @@ module.exports = {
       to: { path: '^node_modules/@opentelemetry/' },
     },
     {
+      name: 'postgres-in-its-connector',
+      comment: "Only the PostgreSQL connector loads PostgreSQL's packages, so that nobody else pays for them.",
+      severity: 'error',
+      from: { path: '^(workers|src)/', pathNot: '^src/tools/connect/postgres/' },
+      to: { path: '^node_modules/(pg|postgres-array)/' },
+    },
+    {
+      name: 'connectors-in-their-command',
+      comment: 'Only `streambus connect` loads the connectors.',
+      severity: 'error',
+      from: { path: '^src/', pathNot: '^src/(tools/connect/|cli/commands/connect\\.ts$)' },
+      to: { path: '^src/tools/connect/' },
+    },
+    {
       name: 'operator-in-its-bundle',
       comment:
         'The command line loads dist/operator.js by its path, so that no other bundle has the Kubernetes client.',

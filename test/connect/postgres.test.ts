@@ -257,6 +257,19 @@ describe('the PostgreSQL connector', () => {
     await worker.logs('outside of transactions are skipped')
   })
 
+  it('keeps all events of an outbox that is recreated and published in one transaction', async () => {
+    const create = 'CREATE TABLE box (aggregatetype text, aggregateid text, payload text PRIMARY KEY);'
+    const insert = (payload: string) => `INSERT INTO box VALUES ('event', 'k', '${payload}');`
+    const events = await follow('event')
+    await sql(create)
+    await start({ 'outbox.table': 'box' }).logs('following')
+    await sql(`${insert('a')} DROP TABLE box; ${create} ALTER PUBLICATION own_${name} ADD TABLE box; ${insert('b')}`)
+    await worker.logs('was recreated')
+    await sql(insert('c'))
+    await worker.until('the last event arrives', () => events.at(-1)?.text() === 'c')
+    expect(events.map((event) => event.text())).to.deep.equal(['a', 'b', 'c'])
+  })
+
   it("logs in over TLS as a user who may only read, and keeps to the publication's columns and rows", async () => {
     const authority = await Authority.make()
     const { cert, key } = await authority.issue()

@@ -49,7 +49,7 @@ export function configOf(name: unknown, given: unknown): Config {
 
 /** Returns a problem for each wrong key. None quotes a secret, or the value of a variable. */
 export function problemsOf(config: Config, allowed: Allowed): Map<string, string> {
-  const className = config['connector.class'] ?? 'missing'
+  const className = config['connector.class'] || 'missing'
   const kind = connectorClasses.get(className)
   if (kind === undefined) return new Map([['connector.class', `is ${className}; use postgres or webhook`]])
   const problems = new Map<string, string>()

@@ -3,6 +3,7 @@
  * Runs on: main. Touches: nothing.
  */
 import { parseDocument } from 'yaml'
+import { findLookalikeSpace } from '#src/broker/config/config-text.js'
 import { checkConfig, configOf } from './check-config.js'
 import { failure, isObject } from './connector.js'
 import type { Config } from './settings.js'
@@ -13,7 +14,7 @@ export function configsOf(text: string, path: string): Config[] {
   const [error] = document.errors
   if (error !== undefined) {
     // The parser's own message quotes the line, which may hold a secret.
-    const cause = error.code.toLowerCase().replaceAll('_', ' ')
+    const cause = findLookalikeSpace(text)?.message ?? error.code.toLowerCase().replaceAll('_', ' ')
     throw failure(`${path}:${error.linePos?.[0].line}: invalid YAML (${cause})`, 'Correct that line.')
   }
   const file: unknown = document.toJS()

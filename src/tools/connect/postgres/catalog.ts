@@ -37,6 +37,11 @@ export function topicOf(task: Task, { schema, name }: Table): string {
   return topicNameOf(`${prefixOf(task)}.${schema}.${name}`)
 }
 
+/** An outbox gets none, because it would hide the events that were inserted and deleted before it. */
+export function getsSnapshot({ settings }: Task, table: Table): boolean {
+  return !table.isOutbox && settings['snapshot.mode'] === 'initial'
+}
+
 export async function findTables(database: Database, { settings }: Task): Promise<Table[]> {
   const tables: Table[] = []
   for (const key of ['tables', 'outbox.table']) {

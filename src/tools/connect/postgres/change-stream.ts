@@ -4,7 +4,7 @@
  */
 import type { Producer, ProducerRecord, Transaction } from '#src/client/index.js'
 import type { Task } from '../connector.js'
-import { findTables, type Table } from './catalog.js'
+import { findTables, getsSnapshot, type Table } from './catalog.js'
 import { CopyReader } from './copy-reader.js'
 import type { Database } from './database.js'
 import { isOutboxMessage, messageRecordOf } from './outbox.js'
@@ -180,10 +180,13 @@ export class ChangeStream {
   private async learn(relation: Relation): Promise<void> {
     const { database, task, tables, start } = this.parts
     const followed = start.tables.find(({ id }) => id === relation.tableId)
-    const table = tables.find(({ sqlName }) => sqlName === followed?.sqlName)
-    if (followed === undefined || table === undefined) return
-    const format = await formatOf(database, task, table, relation, followed.key)
-    this.formats.set(relation.tableId, { format, fromLsn: lsnOf(followed.fromLsn), table })
+    // A recreated table has another id. It is followed by its name, unless a new snapshot will cover it.
+    const table =
+      tables.find(({ id }) => id === relation.tableId) ??
+      tables.find((one) => one.schema === relation.schema && one.name === relation.name && !getsSnapshot(task, one))
+    if (table === undefined) return void this.formats.delete(relation.tableId)
+    const format = await formatOf(database, task, table, relation, followed?.key ?? [])
+    this.formats.set(relation.tableId, { format, fromLsn: lsnOf(followed?.fromLsn ?? start.lsn), table })
   }
 
   private recordsOf(change: Change, { lsn, timeUs, transactionId }: Begin): ProducerRecord[] {

@@ -15,6 +15,8 @@ export interface Column {
 
 export interface Relation {
   readonly tableId: number
+  readonly schema: string
+  readonly name: string
   /** REPLICA IDENTITY FULL: updates and deletions bring the whole old row, not only its key. */
   readonly isFull: boolean
   readonly columns: readonly Column[]
@@ -155,14 +157,14 @@ class Body {
   }
 
   relation(): Relation {
-    const [tableId, _schema, _table, identity] = [this.uint(4), this.name(), this.name(), this.letter()]
+    const [tableId, schema, name, identity] = [this.uint(4), this.name(), this.name(), this.letter()]
     const column = (): Column => ({
       isIdentity: this.uint(1) === 1,
       name: this.name(),
       typeId: this.uint(4),
       modifier: this.uint(4) | 0,
     })
-    return { tableId, isFull: identity === 'f', columns: Array.from({ length: this.uint(2) }, column) }
+    return { tableId, schema, name, isFull: identity === 'f', columns: Array.from({ length: this.uint(2) }, column) }
   }
 
   private text(sizeBytes: number): string {

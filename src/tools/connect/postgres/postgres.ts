@@ -5,7 +5,7 @@
 import type { Producer } from '#src/client/index.js'
 import { type ConnectorClass, failure, type Offset, type Task } from '../connector.js'
 import { checkTopic, countUpTo, durationUpTo, matching, oneOf, type SettingRows } from '../settings.js'
-import { checkTables, findTables, keyOf, prefixOf, type Table, topicOf } from './catalog.js'
+import { checkTables, findTables, getsSnapshot, keyOf, prefixOf, type Table, topicOf } from './catalog.js'
 import { ChangeStream } from './change-stream.js'
 import { checkDatabaseUrl, type Database, withDatabase, withReplication } from './database.js'
 import { Output } from './output.js'
@@ -113,17 +113,17 @@ async function prepare(
   for (const table of tables) if (!table.isOutbox) await output.createTopic(topicOf(task, table))
   const start = await prepareSlot(database, task, tables, stored)
   const followed = start.tables.flatMap((known) => {
-    // The last events of a replaced outbox still count. Changes of another replaced table would undo the new snapshot.
-    const table =
-      tables.find(({ id }) => id === known.id) ??
-      tables.find(({ sqlName, isOutbox }) => isOutbox && sqlName === known.sqlName)
+    const table = tables.find(({ id }) => id === known.id)
     if (table === undefined) task.log(`no longer following the table that was ${known.sqlName}`)
     return table === undefined ? [] : [{ ...known, sqlName: table.sqlName }]
   })
-  for (const { id, sqlName, isOutbox } of newTablesOf(tables, start)) {
-    // An outbox gets no snapshot, which would hide the events that were inserted and deleted before it.
-    if (isOutbox || task.settings['snapshot.mode'] === 'no_data')
-      followed.push({ id, sqlName, key: await keyOf(database, id), fromLsn: start.lsn })
+  for (const { id, sqlName } of newTablesOf(tables, start).filter((table) => !getsSnapshot(task, table))) {
+    if (start.tables.some((known) => known.sqlName === sqlName)) {
+      task.log(
+        `warning: ${sqlName} was recreated and gets no snapshot, so rows from before it was published are missing`,
+      )
+    }
+    followed.push({ id, sqlName, key: await keyOf(database, id), fromLsn: start.lsn })
   }
   const position = { ...start, tables: followed }
   await storePosition(task, producer, position)

@@ -93,11 +93,11 @@ export async function prepareSlot(
   if (stored !== undefined) checkContinuity(stored, server, name, slot)
   if (slot !== undefined && (!slot.isSuitable || slot.isLost))
     throw failure(`the slot ${name} exists, and can't be used for this database`, 'Drop it, or set slot.name.')
-  if (slot?.readerPid)
-    throw failure(
-      `process ${slot.readerPid} of PostgreSQL is reading the slot ${name} for another program`,
-      'Stop that program, or set slot.name.',
-    )
+  if (slot?.readerPid) {
+    const what = `process ${slot.readerPid} of PostgreSQL is reading the slot ${name}`
+    // With a position, the slot is ours, and its last reader may still be ending.
+    throw stored === undefined ? failure(what, 'Stop the program that it serves, or set slot.name.') : new Error(what)
+  }
   // The publication must be older than the slot, which looks it up as of each change.
   await publish(database, publicationOf(task), tables, stored)
   if (server.keepSize === '-1')
@@ -106,6 +106,8 @@ export async function prepareSlot(
   if (slot === undefined) {
     task.log(`creating the slot ${name}, which waits for open transactions`)
     await select(database, `SELECT pg_create_logical_replication_slot($1, 'pgoutput')`, name)
+  } else {
+    task.log(`warning: the slot ${name} exists already, and this connector takes it over`)
   }
   return {
     version: 1,

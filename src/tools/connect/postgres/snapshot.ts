@@ -110,7 +110,7 @@ async function copyTable(database: Database, task: Task, tx: Transaction, table:
   if (found === undefined) throw new Error(`${table.sqlName} left the publication during the snapshot`)
   const { attnames, rowfilter } = found.published
   const columns = (await columnsOf(database, table.id)).filter(({ name }) => attnames?.includes(name) ?? true)
-  const format = await formatOf(database, task, table, { tableId: table.id, isFull: true, columns }, [])
+  const format = await formatOf(database, task, table, { ...table, tableId: table.id, isFull: true, columns }, [])
   const names = columns.map(({ name }) => database.escapeIdentifier(name)).join()
   const from = `${table.isPartitioned ? '' : 'ONLY'} ${table.sqlName} WHERE ${rowfilter ?? 'true'}`
   const rows = new CopyReader(database, `COPY (SELECT ${names} FROM ${from}) TO STDOUT`, parseRow)
