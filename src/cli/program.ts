@@ -31,6 +31,7 @@ import { addOperator } from './program/operator.js'
 import { addProduce } from './program/produce.js'
 import { addQuota } from './program/quota.js'
 import { addRegion } from './program/region.js'
+import { addSchema } from './program/schema.js'
 import { addTicket } from './program/ticket.js'
 import { addToken } from './program/token.js'
 import { addTop } from './program/top.js'
@@ -65,6 +66,7 @@ export function buildProgram(environment: CliEnvironment): Command {
   addConnect(program, environment)
   program.commandsGroup('Topics, groups and cluster:')
   addTopic(program, environment)
+  addSchema(program, environment)
   addCluster(program, environment)
   addGroup(program, environment)
   addDeadLetters(program, environment)

@@ -26,6 +26,7 @@ const entryPoints = {
   'workers/kafka': 'workers/kafka/main.ts',
   'workers/read': 'workers/read/main.ts',
   'workers/filter': 'workers/filter/main.ts',
+  'workers/schemas': 'workers/schemas/main.ts',
   'workers/tracing': 'workers/tracing/main.ts',
   'workers/peer': 'workers/peer/main.ts',
   'workers/metadata': 'workers/metadata/main.ts',
