@@ -54,7 +54,10 @@ async function work(manager: Manager, rest: RestOptions | undefined): Promise<vo
   const { context } = manager
   const server = rest && (await serveRest(manager, rest))
   const stopping = new AbortController()
-  const forget = onInterrupt(() => stopping.abort())
+  const forget = onInterrupt(() => {
+    context.log('stopping after the work in progress; the same signal again ends at once, and loses nothing')
+    stopping.abort()
+  })
   try {
     for (const config of context.allowed.configs) await manager.configure(config['name']!, () => config)
     const names = [...(await context.store.list()).keys()]

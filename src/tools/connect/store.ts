@@ -122,7 +122,10 @@ export class Store {
   }
 
   async putStatus(name: string, status: Status): Promise<void> {
-    await this.state.put(`status/${name}`, status, { signal: AbortSignal.timeout(statusIntervalMs / 2) })
+    const signal = AbortSignal.timeout(statusIntervalMs / 2)
+    await this.state.put(`status/${name}`, status, { signal }).catch((error: unknown) => {
+      throw signal.aborted ? new Error(`the broker at ${this.client.server} doesn't answer`) : error
+    })
   }
 
   /** A read by key waits for open transactions, so it never returns an outdated position. */
