@@ -26,6 +26,7 @@ import { Settings } from './settings/settings.js'
 import { Refused, SignIn } from './sign-in/sign-in.js'
 import { Topic } from './topic/topic.js'
 import { Topics } from './topics/topics.js'
+import { Schemas } from './schemas/schemas.js'
 
 /** With `isFull`, the page takes the window's height and scrolls internally. */
 interface Content {
@@ -37,6 +38,7 @@ const contents: Readonly<Record<string, Content>> = {
   '': { show: Overview },
   topics: { show: Topics, isFull: true },
   groups: { show: Groups },
+  schemas: { show: Schemas },
   connections: { show: Connections, isFull: true },
   cluster: { show: Cluster },
   access: { show: Access },

@@ -120,12 +120,24 @@ const smallErrorTable = errorTableWithout(errorsNeverInPages, errorsOfOthers)
 const eagerParts = {
   name: 'eager-parts',
   setup(setup) {
-    setup.onLoad({ filter: /client\/(admin|typed-topic)\.ts$/ }, ({ path }) => {
+    setup.onLoad({ filter: /client\/admin\.ts$/ }, ({ path }) => {
       const source = readFileSync(path, 'utf8')
       const [call, part] = /loadPart\(import\(('[^']+')\)\)/.exec(source)
       const contents = `import * as eagerPart from ${part}\n${source.replace(call, 'Promise.resolve(eagerPart)')}`
       return { contents, loader: 'ts' }
     })
+  },
+}
+
+/**
+ * The client's class refers to typed topics, which the console never opens. They would take 2 kB of its size.
+ * @type {import('esbuild').Plugin}
+ */
+const withoutTypedTopics = {
+  name: 'without-typed-topics',
+  setup(setup) {
+    const contents = 'export let TypedTopic, TypedProducer, TypedConsumer'
+    setup.onLoad({ filter: /client\/typed-topic\.ts$/ }, () => ({ contents }))
   },
 }
 
@@ -270,7 +282,13 @@ const consolePage = {
   target: 'es2022',
   charset: 'utf8',
   loader: { '.html': 'copy' },
-  plugins: [errorTableWithout(errorsOfPrograms, remediesNeverInConsole), inlinedTables, eagerParts, markPrivateNames],
+  plugins: [
+    errorTableWithout(errorsOfPrograms, remediesNeverInConsole),
+    inlinedTables,
+    eagerParts,
+    withoutTypedTopics,
+    markPrivateNames,
+  ],
   mangleProps: markedName,
   // The console stays with its broker, joins no group and compresses nothing, so it never loads these parts.
   external: [

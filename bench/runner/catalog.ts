@@ -35,6 +35,7 @@ export const catalog: Readonly<Record<string, Entry>> = {
     () => import('../kubernetes/benchmark.js'),
   ],
   schemas: ['checks of ids and Avro values, and filters that decode', () => import('../schemas/benchmark.js')],
+  flow: ["a flow's keyed count beside Kafka Streams", () => import('../flow/benchmark.js')],
   connect: ['the PostgreSQL connector beside Debezium', () => import('../connect/benchmark.js')],
   tracing: ["the broker's CPU for tracing, and latency with a dead collector", () => import('../tracing/benchmark.js')],
   fairness: ['a quiet client beside floods, and the shares of busy ones', () => import('../fairness/benchmark.js')],

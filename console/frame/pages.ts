@@ -21,6 +21,7 @@ const rows: readonly PageRow[] = [
   { path: '', name: 'Overview', key: 'o' },
   { path: 'topics', name: 'Topics', key: 't', isOpen: () => seesTopics.value },
   { path: 'groups', name: 'Groups', key: 'g', isOpen: () => seesGroups.value },
+  { path: 'schemas', name: 'Schemas', key: 'm', isOpen: has('schemas') },
   { path: 'queues', name: 'Queues', key: 'q', isOpen: has('queues') },
   { path: 'connections', name: 'Connections', key: 'n' },
   { path: 'cluster', name: 'Cluster', key: 'c', isOpen: () => me.value?.seesBroker ?? false },
@@ -35,6 +36,16 @@ const rows: readonly PageRow[] = [
 ]
 
 /** The pages that this release of the console implements. A broker may be newer. */
-export const builtPages = new Set(['', 'access', 'audit', 'topics', 'groups', 'connections', 'cluster', 'settings'])
+export const builtPages = new Set([
+  '',
+  'access',
+  'audit',
+  'topics',
+  'groups',
+  'schemas',
+  'connections',
+  'cluster',
+  'settings',
+])
 
 export const pages = computed(() => rows.filter(({ path, isOpen }) => builtPages.has(path) && (isOpen?.() ?? true)))

@@ -73,6 +73,10 @@ export function hasToken(): boolean {
   return sessionStorage.getItem(tokenKey) !== null || hasGrant()
 }
 
+export async function currentToken(): Promise<string | null> {
+  return hasGrant() ? accessToken() : sessionStorage.getItem(tokenKey)
+}
+
 /** Opens the page's first session. */
 export async function startSession(): Promise<void> {
   if (isReturning()) await returnFromProvider().catch(reportSignInFailure)
@@ -146,7 +150,8 @@ function retryAs(state: SessionState): void {
   setTimeout(() => session.peek() === state && void openSession(), retryMs)
 }
 
-const rightsOf = (one: Me) => JSON.stringify([one.principal, one.roles, one.topics, new OwnRights(one).acls])
+const rightsOf = (one: Me) =>
+  JSON.stringify([one.principal, one.roles, one.topics, new OwnRights(one).acls, one.features.includes('schemas')])
 
 /**
  * The broker changes an open connection's rights without notice, so poll them. A new session makes every page drop its

@@ -81,7 +81,11 @@ export async function exportLines(
   while (rest.length > 0 && !isFull()) {
     const part = pace.next(rest)
     const startMs = performance.now()
-    const lines = await readMatches(client, part, { filter: filter === '' ? undefined : filter, signal })
+    const lines = await readMatches(client, part, {
+      filter: filter === '' ? undefined : filter,
+      isStored: true,
+      signal,
+    })
     pace.took(performance.now() - startMs, lines.length)
     const texts: string[] = []
     for (const line of lines.reverse()) {

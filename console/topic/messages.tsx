@@ -22,6 +22,7 @@ import { RecordPane } from './record-pane.js'
 import type { ShownRecord } from './records.js'
 import { TopicError } from './topic-error.js'
 import { Waiting } from './waiting.js'
+import { decodedTopics } from './read-spans.js'
 
 /** A search starts this long after the last keystroke. */
 const typingMs = 600
@@ -168,7 +169,11 @@ function commandOf(topics: readonly string[], filter: string, from: string, more
   }
   const filtered = filter === '' ? '' : ` --filter ${quoted(filter)}`
   const rest = `${options}${filtered}${more === '' ? '' : ` ${more}`}`
-  return topics.map((topic) => commandLine(`consume ${topic} ${rest}`)).join('\n')
+  return topics
+    .map((topic) =>
+      commandLine(`consume ${topic} ${rest}${more === '' && decodedTopics.has(topic) ? ' --decode' : ''}`),
+    )
+    .join('\n')
 }
 
 interface Wanted {
@@ -268,6 +273,11 @@ export function Messages({ topics, leaderless }: { topics: readonly string[]; le
           </Button>
         )}
         <span class="right">
+          {(decodedTopics.size > 0 || query.has('stored')) && (
+            <Button look="small" onClick={() => keep('stored', query.has('stored') ? '' : '1')}>
+              {query.has('stored') ? 'Decode' : 'Show as stored'}
+            </Button>
+          )}
           <Button
             look="small"
             onClick={() => {

@@ -35,8 +35,13 @@ function creditOf(spans: readonly Span[], isFiltered: boolean): number {
   return Math.max(minBytes, wanted)
 }
 
+/** The topics whose records the open page shows decoded. topic.tsx decides that before anything is read. */
+export const decodedTopics = new Set<string>()
+
 interface ReadOptions {
   readonly filter?: string | undefined
+  /** Leaves records that name a schema as they are stored. */
+  readonly isStored?: boolean
   readonly signal: AbortSignal
   /** Reading a span stops once it has more lines than this. */
   readonly maxLines?: number
@@ -58,7 +63,7 @@ function byTopic(spans: readonly Span[]): Span[][] {
 async function readTopic(
   client: Client,
   spans: readonly Span[],
-  { filter, signal, progress }: ReadOptions,
+  { filter, isStored, signal, progress }: ReadOptions,
   take: (batch: ConsumedBatch, span: Span) => boolean,
 ): Promise<void> {
   const open = new Map(spans.map((span) => [span.partition, span]))
@@ -67,6 +72,7 @@ async function readTopic(
     partitions: [...open.keys()],
     from: { offsets: Object.fromEntries(spans.map(({ partition, startOffset }) => [partition, startOffset])) },
     filter,
+    decode: !isStored && decodedTopics.has(spans[0]!.topic),
     untilEnd: true,
     // Retention may have deleted the first records in the meantime.
     whenOutOfRange: 'earliest',

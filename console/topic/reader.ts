@@ -12,7 +12,7 @@ import { type Client, type Consumer, StreamBusError } from '#src/client/browser.
 import { Columns } from './columns.js'
 import { RecordWindow } from './record-window.js'
 import { type StartPlace, startPlaceOf } from './place.js'
-import { readMatches, readSpans } from './read-spans.js'
+import { decodedTopics, readMatches, readSpans } from './read-spans.js'
 import { type Gap, lengthOf, type Line, placeKey, type ShownRecord, type Span } from './records.js'
 import { SearchPace, type SearchState } from './search.js'
 import { startOffsetsOf, wholeTopics } from './start-offsets.js'
@@ -199,9 +199,11 @@ export class Reader {
       const from = { offsets: recordWindow.nextOffsets(topic) }
       const filter = this.isFiltered ? options.filter : undefined
       const more = { creditBytes: 256 * 1024, whenOutOfRange: 'earliest', signal: ended } as const
-      this.follow(client.consumer({ topic, from, filter, ...more })).catch((error: unknown) => {
-        if (!ended.aborted) this.fail(error)
-      })
+      this.follow(client.consumer({ topic, from, filter, decode: decodedTopics.has(topic), ...more })).catch(
+        (error: unknown) => {
+          if (!ended.aborted) this.fail(error)
+        },
+      )
     }
   }
 

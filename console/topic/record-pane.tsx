@@ -16,12 +16,13 @@ import type { Field, ShownRecord } from './records.js'
 import { Trace } from './trace.js'
 import { Tree } from './tree.js'
 import { PartText } from './value-text.js'
+import { decodedTopics } from './read-spans.js'
 
 type Look = 'Tree' | 'Text' | 'Hex' | 'Headers'
 
 /** Reads the record again, because rows keep only the start of each value. */
 async function saveValue({ topic, partition, offset }: ShownRecord): Promise<string | undefined> {
-  const place = { topic, partitions: [partition], from: offset }
+  const place = { topic, partitions: [partition], from: offset, decode: decodedTopics.has(topic) }
   try {
     for await (const found of client.value!.consumer(place).records()) {
       const link = document.createElement('a')

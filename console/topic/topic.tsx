@@ -6,7 +6,7 @@ import type { ComponentType } from 'preact'
 import type { TopicCopies, TopicSummary } from '#core/wire/protocol/codecs.generated.js'
 import { address, hrefOf } from '../frame/address.js'
 import { may, me } from '../frame/session.js'
-import { Fact, Notice, Title } from '../parts/notice.js'
+import { Blank, Fact, Notice, Title } from '../parts/notice.js'
 import { useAnswer } from '../store/answer.js'
 import { Copies, copiesOf, worstOf } from '../topics/copies.js'
 import { writtenShown } from '../topics/rates.js'
@@ -18,6 +18,8 @@ import { Messages } from './messages.js'
 import { Partitions } from './partitions.js'
 import { Produce } from './produce.js'
 import { summariesOf } from './summaries.js'
+import { hasSubject } from '../schemas/registry.js'
+import { decodedTopics } from './read-spans.js'
 
 const refreshMs = 1000
 
@@ -72,6 +74,18 @@ function Facts({ summaries, copies }: { summaries: readonly TopicSummary[]; copi
   )
 }
 
+/** Returns false while it is unknown which of the topics have a schema. */
+function useDecoding(topics: readonly string[], isWanted: boolean): boolean {
+  const hasRegistry = me.value?.features.includes('schemas') === true
+  const { value } = useAnswer(
+    (_client, signal) => Promise.all(topics.map(async (topic) => hasRegistry && hasSubject(topic, signal))),
+    topics.join(),
+  ).answer.value
+  decodedTopics.clear()
+  for (const [index, topic] of topics.entries()) if (isWanted && value?.[index]) decodedTopics.add(topic)
+  return !hasRegistry || !isWanted || value !== undefined
+}
+
 export function Topic() {
   const [, names = '', path = 'messages'] = address.value.path
   const topics = [...new Set(names.split('+'))].filter((name) => name !== '')
@@ -86,6 +100,8 @@ export function Topic() {
   const tab = open.find((one) => one.path === path)
   const { query } = address.value
   const kept = Object.fromEntries(query)
+  // The form for producing needs the stored bytes, or it would send JSON to a topic of Avro.
+  const isKnown = useDecoding(topics, (path === 'messages' || path === 'chart') && !query.has('stored'))
   return (
     <>
       <Title text={topics.join(' + ')} facts={<Facts summaries={summaries} copies={copies} />} />
@@ -108,8 +124,14 @@ export function Topic() {
             </a>
           )}
         </Notice>
+      ) : !isKnown ? (
+        <Blank />
       ) : tab.show === undefined ? (
-        <Messages topics={topics} leaderless={copies.reduce((sum, one) => sum + one.leaderless, 0)} />
+        <Messages
+          key={decodedTopics.size}
+          topics={topics}
+          leaderless={copies.reduce((sum, one) => sum + one.leaderless, 0)}
+        />
       ) : (
         <tab.show topic={topics[0]!} />
       )}

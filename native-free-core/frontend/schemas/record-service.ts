@@ -115,8 +115,8 @@ export class RecordService {
     const latest = this.registry.log.state.liveVersions(subject).at(-1)
     const record = `record ${index} of the batch`
     if (latest === undefined) return `${record} must fit the subject ${subject}, which has no schema; register one`
-    if (problem !== undefined)
-      return `${record} doesn't fit ${key === plainKey ? `version ${latest.version}` : `schema ${key}`} of ${subject}: ${problem}`
+    const schema = key === plainKey ? `version ${latest.version}` : `schema ${key}`
+    if (problem !== undefined) return `${record} doesn't fit ${schema} of ${subject}: ${problem}`
     if (key !== plainKey) return `${record} names schema ${key}, which isn't a version of ${subject}`
     return `${record} names no schema; write it with a serializer or codec for ${subject}`
   }

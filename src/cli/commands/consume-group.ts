@@ -41,6 +41,7 @@ export async function consumeInGroup(
     from: options.last === undefined ? options.from : { last: options.last },
     partitions: options.partition,
     filter: options.filter,
+    decode: options.decode,
     // Commit manually, because a record counts as processed only once it is printed.
     commit: 'manual',
     onAssigned: (added) => {

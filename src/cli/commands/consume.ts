@@ -58,6 +58,7 @@ async function printRecords(
   const consumer = client.consumer({
     topics,
     filter,
+    decode: options.decode,
     from,
     untilEnd: options.untilEnd,
     partitions,

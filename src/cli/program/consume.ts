@@ -57,6 +57,7 @@ export function addConsume(program: Command, environment: CliEnvironment): void 
     .option('--grep <REGEX>', 'only records whose value matches', asRegex)
     .option('-i, --ignore-case', 'ignore case in --grep and --key-regex')
     .optionsGroup('Output:')
+    .option('--decode', 'print keys and values that name a registered schema as JSON')
     .addOption(
       new Option('-f, --format <TEMPLATE>', "print records in this format, such as '%k %v\\n'; see below").conflicts(
         'keySeparator',

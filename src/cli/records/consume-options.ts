@@ -16,6 +16,7 @@ export interface ConsumeOptions extends FilterOptions {
   readonly maxMessages?: number
   readonly untilEnd?: boolean
   readonly partition?: readonly number[]
+  readonly decode?: boolean
   readonly format?: string
   readonly keySeparator?: string
   readonly keyFormat: ValueFormat

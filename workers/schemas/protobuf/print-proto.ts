@@ -137,7 +137,8 @@ function assignmentsOf(options: ReflectMessage): string[] {
     const all: unknown = options.get(field)
     return (isReflectList(all) ? [...all] : [all]).flatMap((value: unknown) => {
       if (isReflectMessage(value)) return assignmentsOf(value).map((inner) => `${field.name}.${inner}`)
-      return `${field.name} = ${typeof value === 'string' ? quoted(value) : (field.enum?.value[Number(value)]?.name ?? String(value))}`
+      const text = typeof value === 'string' ? quoted(value) : (field.enum?.value[Number(value)]?.name ?? String(value))
+      return `${field.name} = ${text}`
     })
   })
 }

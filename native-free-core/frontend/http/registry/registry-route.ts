@@ -33,7 +33,7 @@ export interface RouteRow {
   readonly name: string
   readonly request: `${Method} /${string}`
   readonly summary: string
-  /** On the subject's topic, or else on the cluster. The default is `describe`, which without a subject is no check. */
+  /** On the subject's topic, or else on the cluster. The default is `describe`, of any topic if there is no subject. */
   readonly right?: Right['operation']
   readonly query?: readonly (keyof typeof fields)[]
   readonly body?: string
@@ -45,15 +45,15 @@ export function registryRoute(row: RouteRow): Route {
   const { name, request, summary, right = 'describe', query = [], body } = row
   // The type of `request` has this form.
   const [method, path] = request.split(' ') as [Method, string]
-  const general =
-    right === 'describe' ? 'any token; it sees the subjects whose topics it may describe' : `${right} the cluster`
+  const text = `${right} ${path.includes('{subject}') ? "the subject's topic" : 'the cluster'}`
+  const isList = right === 'describe' && !path.includes('{subject}')
   return {
     name,
     section: 'Schemas',
     method,
     path: `/v1/registry${path === '/' ? '' : path}`,
     summary,
-    right: { text: path.includes('{subject}') ? `${right} the subject's topic` : general, check: refuseTickets },
+    right: isList ? 'ListTopics' : { text, check: refuseTickets },
     query: Object.fromEntries(query.map((one) => [one, fields[one]])),
     ignoresUnknownQuery: true,
     ...(body !== undefined && { body: { description: body, content: { [registryType]: { type: 'object' } } } }),

@@ -1,0 +1,113 @@
+/**
+ * `streambus schema`, `consume --decode` and `migrate --registry`.
+ */
+import { execFileSync } from 'node:child_process'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { resolve } from 'node:path'
+import { expect } from 'chai'
+import { KafkaFixture } from '../support/kafka-fixture.js'
+import { runCli } from '../support/run-cli.js'
+import { avroValue, BareRegistry, order, orderWith, orderWithNote, record, textOf } from '../support/schema-fixture.js'
+
+describe('commands for schemas', () => {
+  let folder: string
+  let own: KafkaFixture
+  let other: KafkaFixture
+
+  async function run(line: string, exitCode = 0, { broker } = own): Promise<string> {
+    const outcome = await runCli(line.split(' '), { env: { STREAMBUS_SERVER: broker.url } })
+    expect(outcome.exitCode, outcome.stdout + outcome.stderr).to.equal(exitCode)
+    return exitCode === 0 ? outcome.stdout : outcome.stdout + outcome.stderr
+  }
+
+  function saved(name: string, content: unknown, encoding: BufferEncoding = 'utf8'): string {
+    writeFileSync(`${folder}/${name}`, textOf(content), encoding)
+    return `${folder}/${name}`
+  }
+
+  before(async () => {
+    folder = mkdtempSync(`${tmpdir()}/streambus-schemas-`)
+    ;[own, other] = await Promise.all([KafkaFixture.start(), KafkaFixture.start()])
+  })
+  after(async () => {
+    await Promise.all([own.broker.close(), other.broker.close()])
+    rmSync(folder, { recursive: true })
+  })
+
+  it('migrate keeps ids, references, levels and deletions, and stops at an id that is taken', async () => {
+    const [source, target] = [other, own].map(({ broker }) => new BareRegistry(broker.port))
+    await source.add('z', record('Z'))
+    await source.add('a', ['Z'], { references: [{ name: 'Z', subject: 'z', version: 1 }] })
+    const { id } = await source.add('orders-value', order)
+    await source.ask('PUT /mode/flawed', { mode: 'IMPORT' })
+    await source.add('flawed', orderWith({ n: { type: 'int', default: null } }), { id: 500, version: 7 })
+    await source.ask('PUT /config/a', { compatibility: 'NONE' })
+    await run('topic create orders', 0, other)
+    await fetch(`http://127.0.0.1:${other.broker.port}/v1/topics/orders/records`, {
+      method: 'POST',
+      body: avroValue(id, { id: 'a', total: 120 }),
+    })
+    const route = `--from ${other.broker.kafkaAddress} --registry ${source.url}`
+    await run(`migrate plan ${route}`)
+    expect(await target.add('z', record('Mine'))).to.include({ id: 1 })
+    expect(await run(`migrate copy ${route} --until-caught-up`, 1)).to.include(
+      'z, version 1: the target has another schema',
+    )
+    await run('schema delete z --permanent')
+    await run(`migrate copy ${route} --until-caught-up`)
+    await source.add('orders-value', orderWithNote)
+    for (const path of ['a', 'z', 'orders-value/versions/1']) await source.ask(`DELETE /subjects/${path}`)
+    expect(await run(`migrate verify ${route}`, 1)).to.include('lacks 1 version')
+    await run(`migrate finish ${route} --idle 0s`)
+    for (const line of ['GET /schemas?deleted=true', 'GET /config/a'])
+      expect(await target.ask(line)).to.deep.equal(await source.ask(line))
+    expect(await target.add('a', '"int"')).to.include({ id: 502 })
+    for (const group of ['', ' --group readers --from earliest'])
+      expect(await run(`consume orders --decode --until-end --filter value.total>100${group}`)).to.equal(
+        '{"id":"a","total":120}\n',
+      )
+  })
+
+  it('check fails with the reason, and reads a file as Windows saves it', async () => {
+    const windows = saved('order.json', `\uFEFF${JSON.stringify(order, null, 2).replaceAll('\n', '\r\n')}`, 'utf16le')
+    expect(await run(`schema check sales ${windows}`)).to.include('nothing was compared')
+    await run(`schema add sales ${windows}`)
+    expect(JSON.parse(await run('schema get sales'))).to.deep.equal(order)
+    expect(await run(`schema check sales ${saved('next.avsc', orderWith({ n: 'int' }))}`, 1)).to.include(
+      'Order.n: the writer lacks',
+    )
+  })
+
+  it('types compile, fit the values, and keep what a schema says as text', async () => {
+    const line = { type: 'object', properties: { n: { type: ['integer', 'null'] } }, required: ['n'] }
+    const doc = '*/ throw 1 /*'
+    const avro = orderWith({
+      next: ['null', 'Order'],
+      tags: { type: 'array', items: ['null', { type: 'enum', name: 'other.Order', symbols: ['A'], doc }] },
+    })
+    const properties = {
+      'a"b': { enum: ['x', 1], description: doc },
+      lines: { type: 'array', items: { $ref: 'line.json' } },
+    }
+    await run(`schema add avro ${saved('a.avsc', avro)}`)
+    await run(`schema add line ${saved('line.json', line)}`)
+    await run(`schema add cart-value ${saved('cart.json', { properties })} --reference line.json=line`)
+    const types = (await run('schema types avro')) + (await run('schema types cart-value'))
+    expect(types).not.to.include(doc)
+    const uses = [
+      "export const one: Order = { id: 'a', total: 1, next: null, tags: ['A', null] }",
+      "export const cart: CartValue = { 'a\"b': 1, lines: [{ n: null }] }",
+      '// @ts-expect-error\nexport const wrong: CartValue = { lines: [{}] }',
+    ]
+    const args = [
+      resolve('node_modules/typescript/bin/tsc'),
+      '--strict',
+      '--noEmit',
+      '--lib',
+      'es5',
+      saved('use.ts', types + uses.join('\n')),
+    ]
+    expect(execFileSync(process.execPath, args, { cwd: folder, encoding: 'utf8' })).to.equal('')
+  })
+})
