@@ -25,6 +25,8 @@ export interface JsonOptions<T> {
 }
 
 const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
+/** Numbers are written here and copied, because the first view of a small array moves it out of the heap. */
+const scratch = /* @__PURE__ */ new Uint8Array(8)
 
 function textOf(bytes: Uint8Array): string {
   try {
@@ -76,9 +78,8 @@ export const bytes: Codec<Uint8Array> = { encode: (value) => value, decode: pres
 export const int64: Codec<number> = {
   encode: (value) => {
     if (!Number.isSafeInteger(value)) throw new Error(`${String(value)} is no whole number up to 2^53 - 1`)
-    const made = new Uint8Array(8)
-    writeInt64(viewOf(made), 0, value)
-    return made
+    writeInt64(viewOf(scratch), 0, value)
+    return scratch.slice()
   },
   decode: (encoded) => readInt64(sized(encoded, 8), 0),
 }
@@ -87,9 +88,8 @@ export const int64: Codec<number> = {
 export const int32: Codec<number> = {
   encode: (value) => {
     if (value !== (value | 0)) throw new Error(`${String(value)} is no whole number of 32 bits`)
-    const made = new Uint8Array(4)
-    viewOf(made).setInt32(0, value)
-    return made
+    viewOf(scratch).setInt32(0, value)
+    return scratch.slice(0, 4)
   },
   decode: (encoded) => sized(encoded, 4).getInt32(0),
 }
@@ -98,9 +98,8 @@ export const int32: Codec<number> = {
 export const float64: Codec<number> = {
   encode: (value) => {
     if (typeof value !== 'number') throw new Error(`it is ${describe(value)}, not a number`)
-    const made = new Uint8Array(8)
-    viewOf(made).setFloat64(0, value)
-    return made
+    viewOf(scratch).setFloat64(0, value)
+    return scratch.slice()
   },
   decode: (encoded) => sized(encoded, 8).getFloat64(0),
 }
