@@ -61,6 +61,8 @@ export interface TopicConfigs {
   readonly 'retention.bytes'?: ConfigValue | null | undefined
   /** Segments older than this are deleted, for example '7d'; -1: never. */
   readonly 'retention.ms'?: ConfigValue | null | undefined
+  /** What a record must fit to be accepted: 'none', a schema's 'id', or its whole 'value'. */
+  readonly 'schema.validation'?: ConfigValue | null | undefined
   /** The size at which a new segment begins. */
   readonly 'segment.bytes'?: ConfigValue | null | undefined
   /** The largest size of an index file. */

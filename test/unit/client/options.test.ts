@@ -176,6 +176,7 @@ describe('options of the client', () => {
       'min.insync.replicas': 1,
       'retention.bytes': 1,
       'retention.ms': 1,
+      'schema.validation': 'none',
       'segment.bytes': 1,
       'segment.index.bytes': 1,
       'segment.ms': 1,
