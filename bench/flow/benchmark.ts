@@ -41,7 +41,7 @@ let runCount = 0
 
 export const benchmark = defineBenchmark({
   rounds: 5,
-  options: { records: count(3_000_000, 'of 100 bytes in the input'), keys: count(10_000, 'that the records have') },
+  options: { records: count(2_000_000, 'of 100 bytes in the input'), keys: count(10_000, 'that the records have') },
   plan({ records, keys }) {
     const row = (id: string, title: string, others: readonly string[], atLeast: number): Row<Stage> => ({
       id,

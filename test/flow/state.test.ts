@@ -90,6 +90,20 @@ describe("a flow's state", () => {
     expect(app.counts.records).to.equal(5000)
   })
 
+  it('is handed over once to a process that joins while a backlog is being worked on', async () => {
+    await at.create({ in: 4, out: 1 })
+    await at.send(
+      'in',
+      Array.from({ length: 200_000 }, (_, index) => [`k${index % 100}`, 1]),
+    )
+    const [first, second] = [sums(), sums()]
+    const running = first.run(at.toEnd)
+    await until(() => first.counts.records > 0)
+    await Promise.all([running, second.run(at.toEnd)])
+    expect(first.counts.records + second.counts.records).to.equal(200_000)
+    expect([...new Map(await at.entries('app.sum')).values()]).to.eql(Array(100).fill(2000))
+  })
+
   it('stops at a bad record, and passes it once it has dead letters', async () => {
     await at.create({ in: 1, out: 1 })
     await at.client.producer().sendBatch(['1', '{', '2'].map((value) => ({ topic: 'in', key: 'a', value })))

@@ -10,14 +10,9 @@ import { codedTopic, type Graph, type Node, type Source } from './graph.js'
 import { tableStep } from './steps/joins.js'
 
 /** Where a flow's steps begin. A function that takes one works with both `flow` and `testFlow`. */
-export class FlowBuilder {
+export abstract class FlowBuilder {
   /** @internal */
-  readonly graph: Graph
-
-  /** @internal */
-  constructor(graph: Graph) {
-    this.graph = graph
-  }
+  abstract readonly graph: Graph
 
   /** Reads a topic's values. Records without a value are skipped, unless the codec is `nullable`. */
   from<Value = unknown, Key = string>(

@@ -3,6 +3,7 @@
  * Runs on: main thread of clients. Touches: the flow's graph.
  */
 import { checkOptions } from '../check-options.js'
+import type { TypedTopic } from '../typed-topic.js'
 import { checkFunction, durationMs, synchronous, usage } from './checks.js'
 import type {
   Duration,
@@ -209,10 +210,14 @@ export class FlowStream<Value, Key = string> {
   }
 
   /** Writes the records to a topic, which must exist. They keep their keys and times. */
-  to(topic: FlowTopic<Value, Key>, options: SinkOptions<Value> = {}): void {
+  to(
+    topic: FlowTopic<Value, Key> | Pick<TypedTopic<Value, Key>, 'name' | 'encode'>,
+    options: SinkOptions<Value> = {},
+  ): void {
     checkOptions('to()', options, { headers: 1 }, true)
     if (options.headers !== undefined) checkFunction('headers of to()', options.headers)
-    const sink = this.graph.addSink(topic)
+    // The second form admits a typed topic of a wider type.
+    const sink = this.graph.addSink(topic as FlowTopic<Value, Key>)
     this.followedBy({ start: (host) => [writerOf(host, sink, options)] })
   }
 

@@ -13,7 +13,8 @@ export type Duration = number | string
 export type FlowTopic<Value, Key = string> =
   | string
   | TypedTopic<Value, Key>
-  | ({ readonly name: string } & TopicCodecs<Value, Key>)
+  // Without `encode`, a typed topic of any other type would pass for this.
+  | ({ readonly name: string; readonly encode?: undefined } & TopicCodecs<Value, Key>)
 
 /** The options of `flow` and `testFlow`. */
 export interface FlowOptions {

@@ -25,6 +25,8 @@ const restarting = ['TRANSACTION_OUTCOME_UNKNOWN', 'INVALID_PRODUCER_ID_MAPPING'
 
 /** A program that processes topics exactly once. Processes that run a flow with the same name share its work. */
 export class Flow extends FlowBuilder {
+  /** @internal */
+  readonly graph: Graph
   private readonly client: Client
   private readonly closing = new AbortController()
   private reporter: Reporter | undefined
@@ -32,7 +34,8 @@ export class Flow extends FlowBuilder {
 
   /** @internal */
   constructor(client: Client, graph: Graph) {
-    super(graph)
+    super()
+    this.graph = graph
     this.client = client
   }
 

@@ -154,6 +154,9 @@ function named<Item>(items: ReadonlyMap<string, Item>, name: string, lack: strin
 export function testFlow(define: (app: FlowBuilder) => unknown, options: FlowOptions = {}): FlowTest {
   checkFunction('testFlow()', define)
   const graph = new Graph('test', options)
-  synchronous(define(new FlowBuilder(graph)))
+  class TestBuilder extends FlowBuilder {
+    readonly graph = graph
+  }
+  synchronous(define(new TestBuilder()))
   return new FlowTest(graph)
 }

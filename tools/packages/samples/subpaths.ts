@@ -27,6 +27,7 @@ await client.close()
 export function onlyCompiled(other: FlowBuilder): void {
   const totals = other.from(orders).join(other.table<number>('rates'), (order, rate) => order.total * rate)
   totals.to(client.topic<number>('totals'))
+  totals.to(client.topic('anything'))
   // @ts-expect-error The topic takes orders, not numbers.
   totals.to(orders)
 }

@@ -230,6 +230,7 @@ class FlowRun implements ReaderHost, UpkeepHost {
       hasMore = this.turns(untilMs)
       for (const owned of this.inHand) owned.writeOutput(tx)
       await tx.ready()
+      hasMore ||= await this.awaitBacklog()
     }
     for (const owned of this.inHand) owned.writeOutput(tx)
     const offsets = [...this.inHand].flatMap((owned) => owned.writeState(tx))
@@ -238,6 +239,17 @@ class FlowRun implements ReaderHost, UpkeepHost {
   }
 
   // Waiting.
+
+  /** Returns true after a wait for records that are on their way. An early commit would write the same keys again. */
+  private async awaitBacklog(): Promise<boolean> {
+    const isBehind = ({ isReady, hasMore, readers }: OwnedTask): boolean =>
+      isReady && !hasMore && readers.some(({ isLagging }) => isLagging)
+    if (this.feed.isClosed || ![...this.inHand].some(isBehind)) return false
+    this.isWoken = false
+    await this.sleep()
+    this.takeBatches()
+    return true
+  }
 
   private async sleep(): Promise<void> {
     if (this.nextBatch === undefined) {
