@@ -87,7 +87,7 @@ function rowOf(
       await client.close()
     })
   }
-  const figures = { recordsPerSecond: { title: 'records/s', isHigherBetter: true } }
+  const figures = { recordsPerSecond: { title: 'records/s', isHigherBetter: true } } as const
   return { id, title, subjects: Object.keys(subjects), warmUpRounds: 1, figures, measure }
 }
 

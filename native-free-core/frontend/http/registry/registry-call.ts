@@ -87,9 +87,7 @@ export class RegistryCall {
     return schema
   }
 
-  schemaDocument({ guid, type, text, descriptor = text, references, metadata }: SchemaRow): {
-    readonly schema: string
-  } {
+  schemaDocument({ guid, type, text, descriptor = text, references, metadata }: SchemaRow): SchemaDocument {
     return {
       guid,
       schemaType: type,
