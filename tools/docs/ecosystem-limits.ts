@@ -53,6 +53,14 @@ export const ecosystemLimits: Readonly<Record<string, readonly LimitRow[]>> = {
       test: 'schemas/sharing.test.ts > too large to check',
     },
   ],
+  Flows: [
+    {
+      what: 'A value in state, or one that passes `keyBy`',
+      limit: '1,000,000 characters of JSON, and 200 levels',
+      effect: 'Its record fails, or goes to the dead letters.',
+      test: 'unit/client/flow.test.ts > stores at most 1000000',
+    },
+  ],
   Connectors: [
     {
       what: 'Connectors of a group of workers',

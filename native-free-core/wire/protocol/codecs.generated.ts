@@ -221,7 +221,7 @@ export interface PartitionDetail {
   readonly leader: number
   /** The first readable offset. */
   readonly logStartOffset: number
-  /** The offset after the last readable record. An open transaction holds it back. */
+  /** The offset after the last record, also if its transaction is still open. */
   readonly highWatermark: number
   /** The size of the stored records. */
   readonly sizeBytes: number

@@ -166,7 +166,7 @@ export const structRows: Readonly<Record<string, readonly FieldRow[]>> = {
     field('partitionId', 'u32', 'The partition\'s id in the cluster.'),
     field('leader', 'i32', 'The broker that leads the partition. -1: no broker now.'),
     logStartOffset,
-    highWatermark,
+    field('highWatermark', 'i64', 'The offset after the last record, also if its transaction is still open.'),
     field('sizeBytes', 'i64', 'The size of the stored records.'),
     field('segmentCount', 'i32', 'The number of segment files.'),
     field('shard', 'i32', 'The shard worker that owns the partition.'),
