@@ -189,6 +189,17 @@ describe('schema codecs', () => {
     expect(await valuesOf(out)).to.eql([{ total: 1 }, { total: 2 }, '#/total: -1 is less than 0'])
   })
 
+  it("refuse a library's own object as a schema, and read keywords as the broker does", async () => {
+    const schema = { type: 'object', def: {}, parse: (value) => value }
+    expect(
+      await registry()
+        .json({ subject: 'zod', schema })
+        .catch(({ remedy }) => remedy),
+    ).to.include('z.toJSONSchema')
+    const codec = await registry().json({ subject: 'span', schema: { format: 'duration', pattern: '^\\-' } })
+    expect(codec.decode(codec.encode('-PT1.5S'))).to.equal('-PT1.5S')
+  })
+
   it('take the types of protoc-gen-es, with imports and nested messages', async () => {
     const out = resolve('node_modules/.cache/flow-protos')
     const plugins = [{ local: 'node_modules/.bin/protoc-gen-es', out, opt: 'target=js,import_extension=js' }]

@@ -101,6 +101,16 @@ describe('the schema registry', () => {
     expect(answers.map((one) => one.error_code ?? one.version)).to.have.members([1, 409])
   })
 
+  it('lists no live subject among the deleted, however the flag is spelt', async () => {
+    for (const flag of ['deletedOnly=true', 'deleted_only=True'])
+      expect(await registry.ask(`GET /subjects?${flag}`)).to.deep.equal([])
+  })
+
+  it('names its address to a client that leaves the path out', async () => {
+    const answer = await fetch(`http://127.0.0.1:${fixture.broker.port}/subjects/a/versions`, { method: 'POST' })
+    expect((await answer.json()).message).to.include('/v1/registry')
+  })
+
   it('deletes in two steps, keeps what is referred to, and never uses an id again', async () => {
     await registry.add('address', record('Address'))
     const references = [{ name: 'Address', subject: 'address', version: -1 }]
@@ -157,6 +167,8 @@ describe('the schema registry', () => {
     }
     expect((await http(`${topic}/records`)).items.map(({ value }) => value.by)).to.deep.equal(Object.keys(ways))
     for (const one of [kafka, grpc, socket]) one.close()
+    // Many of Kafka's clients drop the message, so the log has the 1st, 2nd, 4th and 8th.
+    expect(fixture.logs.filter((line) => line.includes('checked-value: total'))).to.have.length(4)
   })
 
   it('checks the id of every record, also once the first is known, and lets tombstones pass', async () => {

@@ -54,7 +54,10 @@ describe('commands for schemas', () => {
     expect(await run(`migrate copy ${route} --until-caught-up`, 1)).to.include(
       'z, version 1: the target has another schema',
     )
+    await target.add('mine', record('Mine'))
     await run('schema delete z --permanent')
+    expect(await run(`migrate plan ${route}`, 1)).to.include('z, version 1: its id 1 belongs to mine')
+    await run('schema delete mine --permanent')
     await run(`migrate copy ${route} --until-caught-up`)
     await source.add('orders-value', orderWithNote)
     for (const path of ['a', 'z', 'orders-value/versions/1']) await source.ask(`DELETE /subjects/${path}`)
@@ -73,6 +76,7 @@ describe('commands for schemas', () => {
     const windows = saved('order.json', `\uFEFF${JSON.stringify(order, null, 2).replaceAll('\n', '\r\n')}`, 'utf16le')
     expect(await run(`schema check sales ${windows}`)).to.include('nothing was compared')
     await run(`schema add sales ${windows}`)
+    expect(await run(`schema check orders ${windows}`)).to.include('Did you mean orders-value?')
     expect(JSON.parse(await run('schema get sales'))).to.deep.equal(order)
     expect(await run(`schema check sales ${saved('next.avsc', orderWith({ n: 'int' }))}`, 1)).to.include(
       'Order.n: the writer lacks',

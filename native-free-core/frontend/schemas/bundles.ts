@@ -14,7 +14,7 @@ export function referredSchemaOf(state: RegistryState, reference: Reference): Sc
   const { subject, version } = reference
   throw registryError(
     'invalidSchema',
-    `It refers to version ${version} of ${subject}, which doesn't exist. Register that first.`,
+    `It refers to ${version < 0 ? '' : `version ${version} of `}${subject}, which doesn't exist. Register that first.`,
   )
 }
 

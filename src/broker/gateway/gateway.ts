@@ -296,7 +296,7 @@ export class Gateway {
       audit,
       loadRows: () => loadRows(this.services),
       loadRegistry: () => this.schemas.loadRegistry(this.services),
-      checkSchemas: async (account, check) => (await this.context.loadRegistry()).records.check(account, check),
+      checkSchemas: (account, check) => this.schemas.check(this.services, account, check),
       figures: this.observer,
       warn: (message) => options.log.warn(message),
       router: this.router,

@@ -81,6 +81,10 @@ function answerHttp(request: HttpRequest, sources: HttpSources): HttpAnswer {
   const isHealth = request.path.startsWith('/health/')
   if (!isHealth && !originPolicy.isAllowedHost(request.host))
     return errorAnswer(403, originPolicy.hostError(request.host))
+  if (/^\/(subjects|compatibility|schemas\/(ids|guids))(\/|$)/.test(request.path)) {
+    const message = "The schema registry is under /v1/registry. Add that to the registry's URL."
+    return { status: 404, contentType: 'application/json', body: JSON.stringify({ error_code: 404, message }) }
+  }
   if (request.method !== 'GET' && request.method !== 'HEAD') {
     const error = new StreamBusError('INVALID_REQUEST', `${request.method} ${request.path}: expected GET or HEAD`)
     return { ...errorAnswer(405, error), headers: { allow: 'GET, HEAD' } }

@@ -5,9 +5,13 @@
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { BaseServices } from '#core/frontend/requests/front-end-services.js'
 import type { Registry } from '#core/frontend/schemas/registry.js'
-import type { FromSchemas, ToSchemas } from '#core/frontend/workers/schema-messages.js'
+import type { BatchCheck, CheckedBatch, FromSchemas, ToSchemas } from '#core/frontend/workers/schema-messages.js'
 import type { StartWorker, WorkerThread } from '../test-hooks.js'
 import { workerExecArgv } from './worker-exec-argv.js'
+import { fixedLimits } from '#core/base/config/fixed-limits.js'
+import { visibleInLine } from '#core/base/text/safe-text.js'
+import type { Account } from '#core/frontend/fair/account.js'
+import { isPowerOfTwo, RepeatCounter } from '#core/threads/metrics/repeat-counter.js'
 
 interface Running {
   readonly thread: WorkerThread
@@ -24,6 +28,7 @@ export class SchemasProxy {
   private readonly warn: (message: string) => void
   private registry: Promise<Registry> | undefined
   private running: Running | undefined
+  private readonly refusals = new RepeatCounter(fixedLimits.rememberedRefusals, fixedLimits.forgetRepeatsAfterMs)
   private isClosed = false
 
   constructor(startWorker: StartWorker, warn: (message: string) => void) {
@@ -37,6 +42,16 @@ export class SchemasProxy {
       ({ Registry }) => new Registry(services, (message) => this.run(message)),
     )
     return this.registry
+  }
+
+  /** Many of Kafka's clients drop an error's message, so the log has a topic's 1st, 2nd, 4th, 8th ... refusal. */
+  async check(services: BaseServices, account: Account, check: BatchCheck): Promise<CheckedBatch> {
+    const checked = await (await this.loadRegistry(services)).records.check(account, check)
+    if (checked.bad === undefined) return checked
+    const count = this.refusals.add(check.topic, performance.now())
+    if (isPowerOfTwo(count))
+      this.warn(`${check.topic} refused a batch (${count} lately): ${visibleInLine(checked.bad.message)}`)
+    return checked
   }
 
   close(): void {

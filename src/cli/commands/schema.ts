@@ -16,6 +16,7 @@ import { notice, printJson, printOutcome, printTable } from '../output.js'
 import { avroTypes, jsonSchemaTypes } from '../schemas/declarations.js'
 import { ownRegistry } from '../schemas/own-registry.js'
 import { readBytes } from '../target.js'
+import { nearestOf } from '#core/base/errors/nearest.js'
 
 interface FileOptions {
   readonly type?: string
@@ -102,10 +103,13 @@ export async function check(
     offer,
   )
   const { compatibilityLevel } = await registry.send<Settings>('GET', `${configPath(subject)}?defaultToGlobal=true`)
-  const isNew = (await registry.find(`${subjectPath(subject)}/versions`)) === undefined
+  const subjects = await registry.send<string[]>('GET', '/subjects')
+  const isNew = !subjects.includes(subject)
+  const nearest = subjects.find((one) => one === `${subject}-value`) ?? nearestOf(subject, subjects)
+  const guess = nearest === undefined ? '' : ` Did you mean ${nearest}?`
   const isCompatible = messages.length === 0
   const verdict = isNew
-    ? `${file} is valid. There is no subject ${subject} yet, so nothing was compared.`
+    ? `${file} is valid. There is no subject ${subject} yet, so nothing was compared.${guess}`
     : `${file} is ${isCompatible ? '' : 'not '}compatible with ${subject} (${compatibilityLevel}).`
   if (!isCompatible) invocation.environment.end(ExitCode.failed)
   show(invocation, [verdict, ...messages.map((one) => `  ${visibleInLine(one)}`)].join('\n'), {

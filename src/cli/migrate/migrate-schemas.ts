@@ -26,6 +26,7 @@ export async function migrateSchemas(
   const way = step === 'copy' ? step : 'compare'
   const job = options.to === undefined ? new RegistryImport(other, own, way) : new RegistryImport(own, other, way)
   const subjects = await job.subjects()
+  notice(invocation, `Comparing the schemas of ${countOf(subjects.length, 'subject')} ...`)
   const bar = await startProgress({ title: 'Schemas', total: subjects.length, unit: 'subjects' })
   await job.run(subjects, (done) => bar.update(done)).finally(() => bar.end())
   const { problems, missingCount, versionCount } = job

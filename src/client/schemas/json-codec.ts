@@ -9,6 +9,7 @@ import type { Locate } from './registry-http.js'
 import type { SchemaOptions } from './schema-types.js'
 import { framed, type Imports, ownSchema, requirePrefix, usage } from './subjects.js'
 import { present } from './writer-schemas.js'
+import { adaptKeywords } from '#core/wire/schemas/json-keywords.js'
 
 const encoder = new TextEncoder()
 const decoder = new TextDecoder('utf-8', { fatal: true })
@@ -34,6 +35,7 @@ async function checkerOf(text: string, imports: Imports): Promise<(value: unknow
     const { $id: _$id, id: _id, ...schema } = JSON.parse(imported) as validator.Schema
     dereference(schema, lookup, new URL(name, root.__absolute_uri__))
   }
+  for (const schema of Object.values(lookup)) if (typeof schema === 'object') adaptKeywords(schema)
   return (value) => {
     const { errors } = validate(value, root, draft, lookup)
     // Each error is followed by its causes.
@@ -43,6 +45,9 @@ async function checkerOf(text: string, imports: Imports): Promise<(value: unknow
 }
 
 export async function jsonCodec<Value>(locate: Locate, options: SchemaOptions): Promise<Codec<Value>> {
+  // Unknown keywords are ignored, so the insides of zod's or Joi's objects would make a schema that checks nothing.
+  if (['parse', 'validate', '~run'].some((name) => typeof Object(options.schema)[name] === 'function'))
+    throw usage("the schema is a library's object, not a JSON Schema", 'Convert it, as z.toJSONSchema(schema) does.')
   const { own: check, prefix } = await ownSchema(locate, 'JSON', options, checkerOf)
   const parse = (text: string): Value => {
     const value = JSON.parse(text) as Value

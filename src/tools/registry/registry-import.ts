@@ -8,6 +8,8 @@ import { type RegisteredVersion, type RegistryHttp, statusOf, subjectPath } from
 
 type Place = Pick<Reference, 'subject' | 'version'>
 
+const subjectsAtOnce = 16
+
 export class RegistryImport {
   versionCount = 0
   /** The versions that the target lacked. */
@@ -16,8 +18,8 @@ export class RegistryImport {
   private readonly source: RegistryHttp
   private readonly target: RegistryHttp
   private readonly way: 'compare' | 'copy'
-  private readonly seen = new Set<string>()
-  /** The subjects that it has put into import mode, or found in it after an interrupted run. */
+  private readonly visits = new Map<string, Promise<void>>()
+  /** The subjects that it has put into import mode. */
   private readonly importing = new Set<string>()
   /** Each version follows those that it refers to. */
   private readonly inOrder: Place[] = []
@@ -36,31 +38,51 @@ export class RegistryImport {
     const { source, target } = this
     const isEmpty = (await target.send<string[]>('GET', '/subjects?deleted=true')).length === 0
     if (isEmpty && this.way === 'copy') await this.noting('the default level', () => this.copyLevel('/config'))
-    for (const [index, subject] of subjects.entries()) {
-      await this.noting(subject, async () => {
-        if (this.way === 'copy' && (await target.find<Settings>(modePath(subject)))?.mode === 'IMPORT')
-          this.importing.add(subject)
-        for (const version of (await source.find<number[]>(`${subjectPath(subject)}/versions?deleted=true`)) ?? [])
-          await this.visit({ subject, version })
-      })
-      onProgress(index + 1)
-    }
+    let doneCount = 0
+    await this.eachOf(subjects, async (subject) => {
+      const versions = await source.find<number[]>(`${subjectPath(subject)}/versions?deleted=true`)
+      for (const version of versions ?? []) await this.visit({ subject, version }, [])
+      onProgress(++doneCount)
+    })
     if (this.way === 'copy') await this.finish(subjects)
   }
 
-  private async visit({ subject, version }: Place): Promise<void> {
+  /** Applications are stopped during `migrate finish`, so several subjects are handled at once. */
+  private async eachOf(subjects: readonly string[], step: (subject: string) => Promise<void>): Promise<void> {
+    const waiting = subjects.values()
+    const work = async (): Promise<void> => {
+      for (const subject of waiting) await this.noting(subject, () => step(subject))
+    }
+    await Promise.all(Array.from({ length: subjectsAtOnce }, work))
+  }
+
+  /** `referrers` are the paths of the versions that wait for this one. */
+  private async visit({ subject, version }: Place, referrers: readonly string[]): Promise<void> {
     const path = `${subjectPath(subject)}/versions/${version}?deleted=true`
-    if (this.seen.has(path)) return
-    this.versionCount = this.seen.add(path).size
-    await this.noting(`${subject}, version ${version}`, async () => {
+    const where = `${subject}, version ${version}`
+    const compare = async (): Promise<void> => {
       const wanted = await this.source.send<RegisteredVersion>('GET', path)
-      for (const reference of wanted.references ?? []) await this.visit(reference)
+      for (const reference of wanted.references ?? []) await this.visit(reference, [...referrers, path])
       const present = await this.target.find<RegisteredVersion>(path)
+      const conflict = await this.conflictOf(wanted, present)
+      if (conflict !== undefined) return void this.problems.push(`${where}: ${conflict}`)
       if (present === undefined) await this.add(wanted)
-      else if (!(await this.isSame(wanted, present)))
-        return void this.problems.push(`${subject}, version ${version}: the target has another schema or id there`)
       this.inOrder.push({ subject, version })
-    })
+    }
+    if (!this.visits.has(path)) this.versionCount = this.visits.set(path, this.noting(where, compare)).size
+    if (!referrers.includes(path)) await this.visits.get(path)
+  }
+
+  private async conflictOf(
+    wanted: RegisteredVersion,
+    present: RegisteredVersion | undefined,
+  ): Promise<string | undefined> {
+    if (present !== undefined)
+      return (await this.isSame(wanted, present)) ? undefined : 'the target has another schema or id there'
+    const [use] = (await this.target.find<Place[]>(`/schemas/ids/${wanted.id}/versions?deleted=true`)) ?? []
+    if (use === undefined || (await this.target.find(`${subjectPath(use.subject)}?deleted=true`, wanted)))
+      return undefined
+    return `its id ${wanted.id} belongs to ${use.subject} in the target`
   }
 
   /** Registries spell a schema differently, so the target decides. */
@@ -90,17 +112,17 @@ export class RegistryImport {
     const liveOf = async (registry: RegistryHttp, subject: string) =>
       (await registry.find<number[]>(`${subjectPath(subject)}/versions`)) ?? []
     const deleted = new Map<string, number[]>()
-    for (const subject of subjects) {
-      await this.noting(subject, async () => {
-        if (this.importing.has(subject)) await target.send('DELETE', modePath(subject))
-        const live = new Set(await liveOf(source, subject))
-        deleted.set(
-          subject,
-          (await liveOf(target, subject)).filter((version) => !live.has(version)),
-        )
-        await this.copyLevel(`/config/${encodeURIComponent(subject)}`)
-      })
-    }
+    await this.eachOf(subjects, async (subject) => {
+      // An interrupted run may have left it in that mode too.
+      if ((await target.find<Settings>(modePath(subject)))?.mode === 'IMPORT')
+        await target.send('DELETE', modePath(subject))
+      const [live, present] = await Promise.all([liveOf(source, subject), liveOf(target, subject)])
+      deleted.set(
+        subject,
+        present.filter((version) => !live.includes(version)),
+      )
+      await this.copyLevel(`/config/${encodeURIComponent(subject)}`)
+    })
     for (const { subject, version } of this.inOrder.reverse()) {
       if (deleted.get(subject)?.includes(version))
         await this.noting(subject, () => target.send('DELETE', `${subjectPath(subject)}/versions/${version}`))

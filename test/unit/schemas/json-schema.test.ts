@@ -63,6 +63,12 @@ describe('JSON Schema', () => {
     expect(() => check(schema, { line: 1 }, imports)).to.throw('"line"')
   })
 
+  it('takes format for an annotation, because libraries write times without a zone', () => {
+    const schema = open({ at: { format: 'date-time' }, format: integer })
+    check(schema, { at: '2026-01-01T10:00:00' })
+    expect(() => check(schema, { format: 'a' })).to.throw('format: the type')
+  })
+
   it('refuses schemas that could not be applied', () => {
     for (const [schema, message] of [
       [{ allOf: [{ $ref: '#' }] }, 'refers to itself'],

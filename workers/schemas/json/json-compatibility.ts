@@ -36,7 +36,6 @@ const fixedGroups: readonly (readonly [JsonType | 'any', ...string[]])[] = [
   ['any', 'not'],
   ['any', 'if', 'then', 'else'],
   ['string', 'pattern'],
-  ['string', 'format'],
   ['array', 'contains', 'minContains', 'maxContains'],
   ['object', 'propertyNames'],
   ['object', 'dependencies'],

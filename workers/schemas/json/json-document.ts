@@ -6,6 +6,7 @@ import { dereference, type OutputUnit, type Schema, type SchemaDraft, validate }
 import type { SchemaBundle } from '#core/frontend/workers/schema-messages.js'
 import { isObject } from '#core/wire/schemas/schema-json.js'
 import { SchemaProblem, shownValue } from '#core/wire/schemas/schema-problem.js'
+import { adaptKeywords } from '#core/wire/schemas/json-keywords.js'
 
 export type Node = Schema | boolean
 
@@ -89,11 +90,7 @@ export class JsonDocument {
   }
 
   private visit(schema: Schema, path: string): void {
-    if (typeof schema.pattern === 'string') schema.pattern = unicodePattern(schema.pattern)
-    if (isObject(schema.patternProperties)) {
-      const entries = Object.entries(schema.patternProperties)
-      schema.patternProperties = Object.fromEntries(entries.map(([pattern, one]) => [unicodePattern(pattern), one]))
-    }
+    adaptKeywords(schema)
     for (const [keyword, value] of Object.entries<unknown>(schema)) {
       const hasSchemas = schemaKeywords.includes(keyword)
       if (hasSchemas && !Array.isArray(value)) this.reach(value, `${path}/${keyword}`)
@@ -118,11 +115,4 @@ export class JsonDocument {
     const uri = names.map((name) => this.imported.get(name)).find((one) => one !== undefined)
     return uri === undefined ? undefined : this.lookup[uri + hash]
   }
-}
-
-/** Java and Python allow a backslash before any punctuation. JavaScript's Unicode mode doesn't. */
-function unicodePattern(pattern: string): string {
-  return pattern.replace(/\\(.)/gs, (escape: string, character: string) =>
-    /[-_ !"#%&',:;<=>@`~]/.test(character) ? `\\x${character.charCodeAt(0).toString(16)}` : escape,
-  )
 }

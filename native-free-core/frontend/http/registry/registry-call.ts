@@ -38,7 +38,8 @@ export class RegistryCall {
 
   /** Python's client writes True and False. */
   flag(name: string): boolean {
-    return String(this.call.query[name]).toLowerCase() === 'true'
+    const { query } = this.call
+    return String(query[name] ?? (name === 'deletedOnly' && query['deleted_only'])).toLowerCase() === 'true'
   }
 
   get selection(): Selection {

@@ -17,6 +17,7 @@ const flag = (description: string): Field => ({ type: 'string', description: `\`
 const fields = {
   deleted: flag('include what is soft deleted.'),
   deletedOnly: flag('only what is soft deleted.'),
+  deleted_only: flag("the same, as Python's client spells it."),
   latestOnly: flag('only the latest version of each subject.'),
   permanent: flag('delete for good what is soft deleted.'),
   defaultToGlobal: flag("fall back on the registry's own setting."),

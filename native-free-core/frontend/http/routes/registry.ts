@@ -22,7 +22,7 @@ const rows: readonly RouteRow[] = [
     name: 'listSubjects',
     request: 'GET /subjects',
     summary: 'List subjects',
-    query: ['subjectPrefix', 'deletedOnly', ...paged],
+    query: ['subjectPrefix', 'deletedOnly', 'deleted_only', ...paged],
     answer: listSubjects,
   },
   {
@@ -60,7 +60,7 @@ const rows: readonly RouteRow[] = [
     name: 'listSchemaVersions',
     request: `GET ${versions}`,
     summary: "List a subject's versions",
-    query: ['deletedOnly', ...paged],
+    query: ['deletedOnly', 'deleted_only', ...paged],
     answer: listVersions,
   },
   {
