@@ -125,6 +125,29 @@ describe('the PostgreSQL connector', () => {
     expect(await slot()).to.equal(undefined)
   })
 
+  it('reports a slot that PostgreSQL has given up while it is stopped', async () => {
+    await start().logs('following')
+    await stop()
+    const configure = (change: string) => sql(`ALTER SYSTEM ${change}`).then(() => sql('SELECT pg_reload_conf()'))
+    await configure('SET max_slot_wal_keep_size = 0')
+    await worker.until('the slot is lost', async () => {
+      await sql('UPDATE items SET note = note; SELECT pg_switch_wal(); CHECKPOINT')
+      return (await slot()).wal_status === 'lost'
+    })
+    await configure('RESET max_slot_wal_keep_size')
+    await call('PUT', '/pause')
+    await worker.logs('paused: PostgreSQL has given up')
+  })
+
+  it("refuses a worker with another file, which would stop this one's connectors", async () => {
+    await start().reaches(name, 'RUNNING')
+    const other = { 'connector.class': 'postgres', 'database.url': postgres.url(name), tables: 'items' }
+    const second = new TestWorker(broker.server, { other }, ['--group', name])
+    await Promise.race([second.ended, second.logs('joining').catch(() => undefined)])
+    expect(second.stderr).to.include('--group NAME').and.not.include('joining')
+    expect((await worker.call('GET /connectors')).body).to.deep.equal([name])
+  })
+
   it("is deleted only by force while its slot can't be dropped", async () => {
     await start().logs('following')
     await postgres.query(`ALTER DATABASE ${name} ALLOW_CONNECTIONS false`)

@@ -149,6 +149,19 @@ describe("a flow's state", () => {
     expect((await failureOf(app.run())).message).to.contain('in has 1, two has 2')
   })
 
+  it('refuses another size for a window that keeps its name', async () => {
+    await at.create({ in: 1 })
+    await at.send('in', [['a', 1]])
+    const run = (size: string) => {
+      const app = flow(at.client, 'app')
+      app.from('in').window({ size }).count('busy')
+      return app.run(at.toEnd)
+    }
+    await run('1m')
+    expect((await failureOf(run('5m'))).message).to.contain('"busy" has changed')
+    await run('60s')
+  })
+
   it('handles more partitions than one transaction takes', async () => {
     await at.create({ in: 250, out: 1 })
     await at.send(

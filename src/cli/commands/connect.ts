@@ -16,6 +16,7 @@ import type { Invocation } from '../environment.js'
 import { countOf, notice, onInterrupt, printOutcome } from '../output.js'
 import { readSettingsFile } from '../settings-file.js'
 import { withClient } from '../with-client.js'
+import { problemsOf } from '#src/tools/connect/check-config.js'
 
 export interface ConnectCommandOptions {
   readonly config?: string
@@ -52,6 +53,7 @@ export async function runConnect(invocation: Invocation, options: ConnectCommand
 
 async function work(manager: Manager, rest: RestOptions | undefined): Promise<void> {
   const { context } = manager
+  await refuseOthersGroup(context)
   const server = rest && (await serveRest(manager, rest))
   const stopping = new AbortController()
   const forget = onInterrupt(() => {
@@ -75,6 +77,21 @@ async function work(manager: Manager, rest: RestOptions | undefined): Promise<vo
   } finally {
     forget()
     server?.close().closeAllConnections()
+  }
+}
+
+/** The group would give this worker connectors that it can't run, and so stop them. */
+async function refuseOthersGroup({ store, allowed }: Manager['context']): Promise<void> {
+  const stored = await store.list()
+  // During a change of the file, workers disagree on some connectors for a while.
+  if (allowed.configs.some((config) => stored.has(config['name']!))) return
+  for (const [name, { config }] of stored) {
+    const [problem] = problemsOf(config, allowed)
+    if (problem === undefined || (await store.status(name))?.state !== 'RUNNING') continue
+    throw failure(
+      `another worker runs the connector ${name}, and this one couldn't: ${problem.join(' ')}`,
+      'Give this worker its own --group NAME, or the same file and options as the others.',
+    )
   }
 }
 

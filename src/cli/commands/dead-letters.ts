@@ -272,7 +272,7 @@ function report(invocation: Invocation, topic: string, tally: DeadLetterCounts, 
   else if (count === 0) printStderr(`no letters wait in ${topic} that can be sent back`)
   else printLine(`${isDry ? 'would send' : 'sent'} ${tally.text()}`)
   if (withoutGroup === 0) return
-  const text = `${countOf(withoutGroup, 'letter')} can't be sent back: the consumers that failed had no group`
+  const text = `${countOf(withoutGroup, 'letter')} can't be sent back: they come from flows, or had no group`
   notice(invocation, text)
 }
 

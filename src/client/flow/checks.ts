@@ -55,6 +55,7 @@ export function newKey(step: string, key: unknown): string {
 
 export function checkedTime(what: string, given: number | Date): number {
   const timeMs = given instanceof Date ? given.getTime() : given
-  if (typeof timeMs === 'number' && timeMs >= 0 && timeMs <= Number.MAX_SAFE_INTEGER) return Math.floor(timeMs)
+  // A time beyond the year 5000 is in microseconds or nanoseconds, and its window would never close.
+  if (typeof timeMs === 'number' && timeMs >= 0 && timeMs < 1e14) return Math.floor(timeMs)
   throw new Error(`${what} is ${shown(timeMs)}; expected milliseconds since 1970`)
 }

@@ -29,6 +29,8 @@ export interface StepHost {
 export interface Step {
   /** The topics of its stores. Those with an index can be read by key. */
   readonly stores?: readonly { readonly topic: string; readonly hasIndex: boolean }[]
+  /** What its stored entries depend on. It must not change under the same name. */
+  readonly shape?: readonly [name: string, text: string]
   readonly time?: 'records' | 'clock' | undefined
   /** How far the timestamps of its output may lie behind its time. Later steps wait that much longer. */
   readonly holdsMs?: number

@@ -38,6 +38,8 @@ export class Task {
   recordCount = 0
   lateCount = 0
   deadLetters: Failure[] = []
+  /** The shapes of its steps, by their names. */
+  readonly shapes: ReadonlyMap<string, string>
   /** A failure that made no dead letter. It has changed nothing, and the task can't continue. */
   stop: Failure | undefined
   private readonly graph: Graph
@@ -52,6 +54,7 @@ export class Task {
     this.partition = partition
     const rank = ({ source }: Input): number => (source.kind === 'table' ? 0 : 1)
     this.inputs = stage.sources.map((source) => new Input(source)).sort((a, b) => rank(a) - rank(b))
+    this.shapes = new Map(stage.nodes.flatMap(({ step }) => (step.shape === undefined ? [] : [step.shape])))
     const receivers = new Map(stage.nodes.map((node): [Node, Emit[]] => [node, []]))
     for (const node of [...stage.nodes].reverse()) {
       const { step, parents, source } = node
@@ -147,7 +150,7 @@ export class Task {
 
   /** Undoes all since `begin`. Returns true if the record has become a dead letter. */
   private setAside(failure: Failure): boolean {
-    const { deadLetters: topic, name: group } = this.graph
+    const { deadLetters: topic } = this.graph
     this.undoLog.undo()
     this.output.length = this.outputBefore
     this.lateCount = this.lateBefore
@@ -155,7 +158,8 @@ export class Task {
       this.stop = failure
       return false
     }
-    this.output.push(deadLetterOf({ topic, group }, failure.record, failure.error, 1))
+    // A flow doesn't read letters that are sent back, and without a group they can't be.
+    this.output.push(deadLetterOf({ topic, group: undefined }, failure.record, failure.error, 1))
     this.deadLetters.push(failure)
     return true
   }

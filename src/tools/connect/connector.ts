@@ -29,8 +29,8 @@ export interface ConnectorClass {
   conflict(settings: Settings): readonly [string, string] | undefined
   /** Runs until the signal. The worker calls it again after an error for which `isTransient` holds. */
   run(task: Task): Promise<void>
-  /** How much the other system keeps for this connector, whether it runs or not. */
-  retainedBytes?(task: Task): Promise<number | undefined>
+  /** How much the other system keeps for this connector, whether it runs or not, or why it no longer does. */
+  retained?(task: Task): Promise<{ readonly retainedBytes?: number | undefined; readonly loss?: string }>
   topics(task: Task): Promise<string[]>
   offsets(task: Task): Promise<Offset[]>
   alterOffsets(task: Task, offsets: readonly Offset[]): Promise<void>

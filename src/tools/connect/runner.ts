@@ -97,7 +97,10 @@ export class Runner {
 
   private async measure(kind: ConnectorClass, task: Task): Promise<void> {
     // The figure is left out while the database can't be reached.
-    const retainedBytes = await kind.retainedBytes?.(task).catch(() => undefined)
+    const { retainedBytes, loss } = (await kind.retained?.(task).catch(() => undefined)) ?? {}
+    // A running connector fails by itself.
+    if (loss !== undefined && this.stored.target !== 'RUNNING' && !task.signal.aborted)
+      this.report(this.stored.target, loss)
     const wholeGiB = Math.floor((retainedBytes ?? 0) / GiB)
     if (wholeGiB * GiB > (this.status.retainedBytes ?? 0)) {
       this.log(

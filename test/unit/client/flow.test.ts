@@ -64,6 +64,12 @@ describe('a flow', () => {
     expect(() => sendAt(testFlow(define), [1, 13])).to.throw('stopped at offset 1 of in-0')
   })
 
+  it('writes letters without a group, so that they are not sent back and forgotten', () => {
+    const test = testFlow((app) => app.from('in').map(() => expect.fail()), { deadLetters: 'dead' })
+    sendAt(test, [1])
+    expect(test.read('dead')[0].headers['dead-letter-group'] ?? '').to.equal('')
+  })
+
   it('sets a window aside if a later step throws on its result', () => {
     const test = testFlow(
       (app) =>
@@ -215,6 +221,7 @@ describe('a flow', () => {
     'contains itself': (app) => app.from('in').aggregate('n', [], () => cyclic),
     'an instance of RegExp': (app) => app.from('in').aggregate('n', {}, () => /a/),
     'stores at most 1000000': (app) => app.from('in').aggregate('n', '', () => 'x'.repeat(1e6)),
+    'expected milliseconds': (app) => app.from('in', { time: () => 1_700_000_000_000_000 }),
     "the record's time is NaN": (app) => app.from('in', { time: () => new Date('soon') }),
   }
   for (const [message, define] of Object.entries(mistakes)) {

@@ -106,7 +106,13 @@ export class OwnedTask {
       }
     }
     this.committing = this.readers.map(({ part: { topicId, position }, input }) => {
-      return { topicId, partition, offset: position, leaderEpoch: -1, metadata: offsetMetadata(input.timeMs) }
+      return {
+        topicId,
+        partition,
+        offset: position,
+        leaderEpoch: -1,
+        metadata: offsetMetadata(input.timeMs, this.task),
+      }
     })
     return this.committing
   }

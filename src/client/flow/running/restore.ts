@@ -20,16 +20,32 @@ const formatVersion = 1
 const firstCommitMs = 2000
 const progressMs = 5000
 
-export function offsetMetadata(timeMs: number): string {
-  return JSON.stringify({ flow: formatVersion, timeMs })
+/** An offset's metadata has room for this many with the longest names. */
+const maxShapes = 20
+
+interface OffsetMetadata {
+  readonly flow: number
+  readonly timeMs: number
+  readonly shapes?: readonly (readonly [string, string])[]
 }
 
-/** An offset that an operator has set carries no time. */
-function timeIn(metadata: string): number {
+export function offsetMetadata(timeMs: number, { shapes }: Task): string {
+  const kept = shapes.size === 0 ? {} : { shapes: [...shapes].slice(0, maxShapes) }
+  return JSON.stringify({ flow: formatVersion, timeMs, ...kept } satisfies OffsetMetadata)
+}
+
+/** Throws unless the task can continue from there. An offset that an operator has set carries no time. */
+function timeIn(metadata: string, task: Task): number {
   if (!metadata.startsWith('{"flow":')) return -1
-  const { flow, timeMs } = JSON.parse(metadata) as { flow: number; timeMs: number }
-  if (flow === formatVersion) return timeMs
-  throw usage(`the flow's state has format ${flow}, and this release reads ${formatVersion}`, 'Upgrade the client.')
+  const { flow, timeMs, shapes = [] }: OffsetMetadata = JSON.parse(metadata)
+  if (flow !== formatVersion)
+    throw usage(`the flow's state has format ${flow}, and this release reads ${formatVersion}`, 'Upgrade the client.')
+  for (const [name, stored] of shapes) {
+    const shape = task.shapes.get(name) ?? stored
+    if (shape !== stored)
+      throw usage(`the window "${name}" has changed from ${stored} to ${shape}`, 'Give it a new name.')
+  }
+  return timeMs
 }
 
 /** Returns for each partition an offset behind all records that are stored now. */
@@ -61,7 +77,9 @@ export async function restore(context: RunContext, task: Task): Promise<void> {
   const offsets = await committedOffsets(context)
   for (const input of task.inputs) {
     const { topicId } = context.topics.get(input.source.name)!
-    input.reach(timeIn(offsets.find((one) => one.topicId === topicId && one.partition === partition)?.metadata ?? ''))
+    input.reach(
+      timeIn(offsets.find((one) => one.topicId === topicId && one.partition === partition)?.metadata ?? '', task),
+    )
   }
   const ends = await probeEnds(
     context,

@@ -24,6 +24,7 @@ export function windowStep(name: string, topic: string, { sizeMs, everyMs, laten
   return {
     stores: [{ topic, hasIndex: true }],
     time: 'records',
+    shape: [name, `${sizeMs}ms every ${everyMs}ms`],
     holdsMs: lateness.graceMs,
     start(host, emit) {
       const store = host.store(topic, TimedStore)
@@ -62,6 +63,7 @@ export function sessionStep(name: string, topic: string, plan: SessionPlan, fold
   return {
     stores: [{ topic, hasIndex: true }],
     time: 'records',
+    shape: [name, `a gap of ${gapMs}ms`],
     holdsMs,
     start(host, emit) {
       const store = host.store(topic, RangeStore)

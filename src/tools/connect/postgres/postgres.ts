@@ -69,8 +69,11 @@ export const postgres: ConnectorClass = {
       ? undefined
       : ['tables', 'is missing; set it, outbox.table or outbox.messages'],
   run: (task) => withDatabase(task, (database) => run(database, task)),
-  retainedBytes: (task) =>
-    withDatabase(task, async (database) => (await findSlot(database, slotNameOf(task)))?.retainedBytes ?? undefined),
+  async retained(task) {
+    const slot = await withDatabase(task, (database) => findSlot(database, slotNameOf(task)))
+    if (!slot?.isLost) return { retainedBytes: slot?.retainedBytes ?? undefined }
+    return { loss: `PostgreSQL has given up the slot ${slotNameOf(task)}, so the connector can't continue` }
+  },
   topics,
   offsets,
   alterOffsets,

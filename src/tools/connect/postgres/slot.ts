@@ -24,7 +24,9 @@ interface Server {
   readonly lsn: string
 }
 
-const startOver = 'Changes may be missing. To start over with a snapshot, delete the connector or its offsets.'
+const startOver =
+  'Changes may be missing. To start over with a snapshot, delete the connector or its offsets. ' +
+  'Readers then get every row again.'
 
 function usualNameOf({ store, name }: Task): string {
   const isPlain = store.group === 'streambus-connect' && /^[a-z\d_]{1,40}$/.test(name)
