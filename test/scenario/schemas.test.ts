@@ -195,6 +195,18 @@ describe('the schema registry', () => {
     kafka.close()
   })
 
+  it('stops taking an id once its version is deleted, though the topic never pauses', async () => {
+    const { id } = await topicWith('busy', 'id')
+    const kafka = await fixture.connect()
+    const produce = () => kafka.produce('busy', batchOf([avroValue(id, { id: 'a', total: 1 })]))
+    let answer = await produce()
+    expect(answer).to.include({ errorCode: 0 })
+    await registry.ask('DELETE /subjects/busy-value')
+    for (const endMs = Date.now() + 5000; answer.errorCode === 0 && Date.now() < endMs; ) answer = await produce()
+    expect(answer).to.include({ errorCode: 87 })
+    kafka.close()
+  })
+
   it('filters by decoded fields among other records, and returns JSON only when asked', async () => {
     const { id } = await topicWith('mixed', 'none')
     const kafka = await fixture.connect()

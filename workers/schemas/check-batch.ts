@@ -14,6 +14,7 @@ import { readerOf, reasonOf } from './readers.js'
 const place = new RecordSchema('value')
 
 export function checkBatch(task: TaskOf<'check'>): ResultOf<'check'> {
+  if (task.batches.length === 0) return { bad: undefined }
   const record = new RecordReader().over(new RecordBatchView(task.batches), unpack)
   const readers = new Map<SchemaKey, ValueReader | null | undefined>()
   let isComplete = true

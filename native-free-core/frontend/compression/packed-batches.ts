@@ -109,7 +109,8 @@ export class PackedBatches {
     const topic = this.schemas?.topicOf(produced.partitionId)
     if (topic === undefined) return false
     const { bytes, start, length } = produced
-    return !this.schemas!.passes(topic, new RecordBatchView(bytes.subarray(start, start + length)))
+    const batch = new RecordBatchView(bytes.subarray(start, start + length))
+    return !this.schemas!.passes(topic, batch, owner.account ?? payerOf(owner))
   }
 
   /** Returns whether the batch is compressed, or follows one that waits here. */
@@ -193,7 +194,7 @@ export class PackedBatches {
   private async checkSchemas(waiting: WaitingBatch, topic: TopicImage, account: Account): Promise<BatchProblem | 'ok'> {
     const batch = new RecordBatchView(waiting.produced.bytes)
     const problem = batch.validate()
-    if (problem !== 'ok' || (batch.codec === 0 && this.schemas!.passes(topic, batch))) return problem
+    if (problem !== 'ok' || (batch.codec === 0 && this.schemas!.passes(topic, batch, account))) return problem
     const refusal = await this.schemas!.refusalOf(topic, batch.bytes, account)
     if (refusal !== undefined) Object.assign(waiting, { error: refusal.error, record: refusal.index })
     return 'ok'
@@ -216,7 +217,8 @@ export class PackedBatches {
     const inspect = async (): Promise<BatchProblem | 'ok'> => {
       const records = await unpack(packed, sizeBytes)
       const problem = await checkRecords(waiting, batch, records, () => this.turns.turn(account, 'records'))
-      if (waiting.unchecked && this.schemas!.passes(waiting.unchecked, batch, records)) waiting.unchecked = undefined
+      if (waiting.unchecked && this.schemas!.passes(waiting.unchecked, batch, account, records))
+        waiting.unchecked = undefined
       return problem
     }
     return this.unpackingBudget.run(account, sizeBytes, inspect).catch(() => 'packed')

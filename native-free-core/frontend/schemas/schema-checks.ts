@@ -21,6 +21,12 @@ export interface SchemaRefusal {
   readonly index: number
 }
 
+interface PassedKeys {
+  readonly keys: readonly SchemaKey[]
+  readonly untilMs: number
+  isRenewed?: boolean
+}
+
 /** A batch with more records and headers would hold up this thread for over half a millisecond. */
 const maxParts = 20_000
 
@@ -30,7 +36,7 @@ class BoundedReader extends RecordReader {
 
 export class SchemaChecks {
   private readonly context: BaseOperationContext
-  private readonly passed = new WeakMap<TopicImage, { readonly keys: readonly SchemaKey[]; readonly untilMs: number }>()
+  private readonly passed = new WeakMap<TopicImage, PassedKeys>()
   private readonly lastWrites = new WeakMap<object, Promise<void>>()
   private readonly heldBytes = new Map<Account, number>()
   private readonly place = new RecordSchema('value')
@@ -46,9 +52,14 @@ export class SchemaChecks {
   }
 
   /** Returns false if `refusalOf` has to decide. A compressed batch needs its unpacked `records`. */
-  passes(topic: TopicImage, batch: RecordBatchView, records?: Uint8Array): boolean {
+  passes(topic: TopicImage, batch: RecordBatchView, account: Account, records?: Uint8Array): boolean {
     const passed = topic.configs['schema.validation'] === 'id' ? this.passed.get(topic) : undefined
     if (passed === undefined || passed.untilMs < this.context.loop.nowMs()) return false
+    if (!passed.isRenewed && passed.untilMs - schemaLimits.staleMs / 2 < this.context.loop.nowMs()) {
+      // Checking no records renews the keys, so a busy topic never waits for the worker.
+      passed.isRenewed = true
+      void this.refusalOf(topic, new Uint8Array(), account)
+    }
     try {
       const record = new BoundedReader().over(batch, records && (() => records))
       for (let parts = 0, known: SchemaKey = 0; record.next(); ) {

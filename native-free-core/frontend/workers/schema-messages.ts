@@ -15,6 +15,7 @@ export interface SchemaBundle extends SchemaText {
 export interface BatchCheck {
   readonly topic: string
   readonly checksValues: boolean
+  /** Empty to ask only for the keys. */
   readonly batch: Uint8Array
 }
 
