@@ -36,6 +36,9 @@ export const releaseRuns: Readonly<Record<string, readonly [args: string, rounds
   compaction: ['--keys 1000000 --seconds 2', 3, 1],
   partitions: ['--counts 3000 --skip-empty', 3, 2],
   search: ['--only scan --records 2000000', 3, 0.5],
+  schemas: ['', 7, 2.5],
+  flow: ['--only count', 3, 7],
+  connect: ['--transactions 1000', 3, 5],
 }
 
 const table = {
