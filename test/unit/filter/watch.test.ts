@@ -17,6 +17,7 @@ import { ThreadGate } from '#core/frontend/fair/thread-gate.js'
 import { createMetricsMemory } from '#core/threads/metrics/shared-metrics.js'
 import { BatchSearch } from '#workers/filter/batch-search.js'
 import { compileFilter } from '#workers/filter/compile-filter.js'
+import { DecodingThroughMain } from '#workers/filter/decoding-through-main.js'
 import { SearchSlots } from '#workers/filter/search-slots.js'
 import { UnpackedBatches } from '#workers/filter/unpacked-batches.js'
 import { FilteredSubscription } from '#workers/filter/filtered-subscription.js'
@@ -155,6 +156,8 @@ class Subscriber {
   }
 }
 
+const decoding = new DecodingThroughMain(new Int32Array(16), () => expect.fail('no record names a schema'))
+
 describe('filters at work', () => {
   it('find every record that matches once, however their turns end', () => {
     for (let seed = 1; seed <= 15; seed++) play(new Random(seed))
@@ -176,7 +179,7 @@ describe('filters at work', () => {
       reached = message.nextOffset
       loop.nextTurn(() => watch.more())
     }
-    const context = { loop, turns, subscriptions, send, worksFor: () => undefined, othersSearch: () => true }
+    const context = { loop, turns, subscriptions, send, decoding, worksFor: () => undefined, othersSearch: () => true }
     const watch: FilteredSubscription = new FilteredSubscription(context, request, search, slots)
     watch.more()
     for (let step = 0; step < 10_000; step++) await Promise.resolve(world.turn())
@@ -211,7 +214,7 @@ function shareOfSlowFilters(othersSearch: () => boolean): number {
   const { subscriptions, endOffset } = world
   for (let id = 0; id < 20; id++) {
     const send = () => loop.nextTurn(() => watch.more())
-    const context = { loop, turns, subscriptions, send, worksFor: () => undefined, othersSearch }
+    const context = { loop, turns, subscriptions, send, decoding, worksFor: () => undefined, othersSearch }
     const place = { partitionId: 1, partition: 0, offset: 0, endOffset }
     const request = { kind: 'open', id, filter: '', payer: slots.account.tag, ...place } as const
     const watch: FilteredSubscription = new FilteredSubscription(
@@ -255,7 +258,7 @@ function play(random: Random): void {
     } as const
     const search = new BatchSearch(compileFilter(text), place, unpacked)
     const othersSearch = () => random.chance(0.5)
-    const context = { loop, turns, subscriptions, send, worksFor: () => undefined, othersSearch }
+    const context = { loop, turns, subscriptions, send, decoding, worksFor: () => undefined, othersSearch }
     const watch = new FilteredSubscription(context, request, search, slots)
     return { id, offset, subscriber, watch }
   })
