@@ -79,6 +79,8 @@ export class Workload {
   private client: Client | undefined
   private producers = new Map<boolean, Producer>()
   private readonly outstanding = new Set<Promise<void>>()
+  /** An acknowledgement can reveal this while nothing awaits it, so `drain` throws it. */
+  private loss: Error | undefined
   private isRunning = false
   private pump: Promise<void> = Promise.resolve()
 
@@ -150,7 +152,8 @@ export class Workload {
     if (offset < 0) return
     const known = ledger.acknowledged.get(offset)
     if (known !== undefined && known !== count) {
-      throw new Error(`${ledger.plan.name}-${ledger.partition}: offset ${offset} was acknowledged for two records`)
+      const name = `${ledger.plan.name}-${ledger.partition}`
+      this.loss ??= new Error(`${name}: record ${known} is lost; its offset ${offset} was given to record ${count}`)
     }
     ledger.acknowledged.set(offset, count)
   }
@@ -165,6 +168,7 @@ export class Workload {
   async drain(): Promise<void> {
     await this.pause()
     await Promise.all(this.outstanding)
+    if (this.loss !== undefined) throw this.loss
   }
 
   /** Reads everything and judges it. */
