@@ -26,6 +26,7 @@ export interface LogStore {
   /** Returns its offset. After an error, the record may still be stored. */
   append(key: Uint8Array, value: Uint8Array): Promise<number>
   trim(offset: number): Promise<void>
+  warn(message: string): void
   newId(): string
   nowMs(): number
   sleep(durationMs: number): Promise<void>
@@ -109,7 +110,7 @@ export class RegistryLog {
     const startMs = this.store.nowMs()
     const written = this.writing.then(() => this.writeAlone(startMs, decide))
     this.writing = written.catch(() => undefined)
-    // A failed attempt is repeated after the next write.
+    // The caller gets the write's own error.
     written.then(() => this.shorten()).catch(() => undefined)
     return written
   }
@@ -181,6 +182,9 @@ export class RegistryLog {
       for (let done = 0; done < keys.length; ) done = await this.write((state) => this.rewrite(state, keys, done))
       await this.store.trim(start)
       await this.catchUp()
+    } catch (error) {
+      const { message } = StreamBusError.from(error)
+      this.store.warn(`the schema registry's topic can't be shortened: ${message}. The next change tries again.`)
     } finally {
       this.isShortening = false
     }

@@ -17,7 +17,7 @@ import type { FromSchemas, ResultOf, TaskName, TaskOf, ToSchemas } from '../work
 import { RecordService } from './record-service.js'
 import { registryCopies } from './registry-copies.js'
 import { registryError } from './registry-error.js'
-import { type Decision, RegistryLog } from './registry-log.js'
+import { type Decision, type LogStore, RegistryLog } from './registry-log.js'
 import { type RegistryState, rowBytesOf } from './registry-state.js'
 import { schemasTopic } from './schemas-topic.js'
 
@@ -48,11 +48,11 @@ export class Registry {
   private readonly heldBytes = new Map<Account | 'all', number>()
   private refreshing: Promise<unknown> | undefined
 
-  constructor(services: BaseServices, runTask: (message: ToSchemas) => Promise<FromSchemas>) {
+  constructor(services: BaseServices, runTask: (message: ToSchemas) => Promise<FromSchemas>, warn: LogStore['warn']) {
     const { nowMs } = services.context.loop
     this.services = services
     this.runTask = runTask
-    this.log = new RegistryLog(schemasTopic(services))
+    this.log = new RegistryLog(schemasTopic(services, warn))
     this.tasks = new AsyncGate({ name: 'unpacking', window: 2, nowMs })
     this.writes = new AsyncGate({ name: 'unpacking', window: 1, nowMs })
   }

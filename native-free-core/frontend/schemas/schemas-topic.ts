@@ -17,7 +17,7 @@ import type { LogRecord, LogStore } from './registry-log.js'
 const fetchBytes = 128 * 1024
 const [latest, earliest] = [-1, -2]
 
-export function schemasTopic(services: BaseServices): LogStore {
+export function schemasTopic(services: BaseServices, warn: LogStore['warn']): LogStore {
   const { questions, admission } = services
   const { cluster, router, loop } = services.context
   const topics = new InternalTopics(cluster)
@@ -57,6 +57,7 @@ export function schemasTopic(services: BaseServices): LogStore {
         view.setFloat64(at + DeleteRecordsRequest.beforeOffsetAt, offset, true)
       await questions.offsets(RequestType.deleteRecords, partitionId(), DeleteRecordsRequest.sizeBytes, fill)
     },
+    warn,
     newId: () => cluster.newTopicId(),
     nowMs: () => loop.nowMs(),
     sleep: (durationMs) => new Promise((resolve) => loop.after(durationMs, resolve)),

@@ -39,7 +39,7 @@ export class SchemasProxy {
   /** A broker that uses no schema never loads the registry's code. */
   loadRegistry(services: BaseServices): Promise<Registry> {
     this.registry ??= import('#core/frontend/schemas/registry.js').then(
-      ({ Registry }) => new Registry(services, (message) => this.run(message)),
+      ({ Registry }) => new Registry(services, (message) => this.run(message), this.warn),
     )
     return this.registry
   }

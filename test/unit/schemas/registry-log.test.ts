@@ -4,6 +4,7 @@
 import { expect } from 'chai'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { type LogRecord, RegistryLog } from '#core/frontend/schemas/registry-log.js'
+import { until } from '../../support/until.js'
 
 function faultyStore(seed: number) {
   const random = () => (seed = (Math.imul(seed, 1_664_525) + 1_013_904_223) >>> 0) / 2 ** 32
@@ -13,6 +14,8 @@ function faultyStore(seed: number) {
   const records: LogRecord[] = []
   const store = {
     start: 0,
+    warnings: [],
+    warn: (message) => void store.warnings.push(message),
     sleep: (durationMs) => sleep(4 * durationMs),
     nowMs: () => 0,
     newId: () => random().toString(16).slice(2),
@@ -63,5 +66,19 @@ describe("the registry's log", () => {
       expect(store.start).to.be.above(0)
       expect((await idle.catchUp()).rows).to.deep.equal((await logs[0]!.catchUp()).rows)
     }
+  })
+
+  it("warns when it can't be trimmed, and is trimmed after the next change", async () => {
+    const store = faultyStore(1)
+    const { trim } = store
+    const log = new RegistryLog(store, { partBytes: 90, slackBytes: -9000 })
+    const change = () => log.write(({ nextId }) => ({ result: 0, put: [{ kind: 'counter', nextId: nextId + 1 }] }))
+    store.trim = () => Promise.reject(new StreamBusError('REQUEST_TIMED_OUT', 'no leader'))
+    await change()
+    await until(() => store.warnings.length > 0)
+    expect(store.warnings[0]).to.include("can't be shortened: no leader")
+    store.trim = trim
+    await change()
+    await until(() => store.start > 0)
   })
 })
