@@ -27,6 +27,7 @@ export class Runner {
   private status: Status
   private publishing: Promise<void> = Promise.resolve()
   private isPublishDue = false
+  private readonly failingChores = new Set<string>()
 
   /** It begins when `previous`, the end of the revision before, has resolved. */
   constructor(worker: WorkerContext, name: string, stored: StoredConnector, previous: Promise<void> | undefined) {
@@ -82,7 +83,7 @@ export class Runner {
     for (let failures = 0; !signal.aborted; failures++) {
       const startedMs = performance.now()
       try {
-        // Write, then read: whoever stops the connector now either sees this status and waits, or is seen here.
+        // Write, then read: a worker that stops the connector now either sees this status and waits, or is seen here.
         await store.putStatus(name, this.status)
         if ((await store.connectors.get(name))?.revision === this.stored.revision) await kind.run(task)
       } catch (error) {
@@ -97,7 +98,7 @@ export class Runner {
 
   private async measure(kind: ConnectorClass, task: Task): Promise<void> {
     // The figure is left out while the database can't be reached.
-    const { retainedBytes, loss } = (await kind.retained?.(task).catch(() => undefined)) ?? {}
+    const { retainedBytes, loss } = (await this.chore('measure its slot', kind.retained?.(task))) ?? {}
     // A running connector fails by itself.
     if (loss !== undefined && this.stored.target !== 'RUNNING' && !task.signal.aborted)
       this.report(this.stored.target, loss)
@@ -125,9 +126,22 @@ export class Runner {
     this.isPublishDue = true
     return (this.publishing = this.publishing.then(() => {
       this.isPublishDue = false
-      // If this fails, the next interval repeats it.
-      return this.worker.store.putStatus(this.name, this.status).catch(() => {})
+      return this.chore('publish its status', this.worker.store.putStatus(this.name, this.status))
     }))
+  }
+
+  /** The next interval repeats a chore, so only the first of its failures in a row is logged. */
+  private async chore<Result>(what: string, work: Promise<Result> | undefined): Promise<Result | undefined> {
+    try {
+      const result = await work
+      this.failingChores.delete(what)
+      return result
+    } catch (error) {
+      if (!this.failingChores.has(what) && !this.stopping.signal.aborted)
+        this.log(`warning: can't ${what}: ${reasonOf(error)}`)
+      this.failingChores.add(what)
+      return undefined
+    }
   }
 
   private async repeat(step: () => Promise<void>): Promise<void> {

@@ -130,7 +130,7 @@ function checkContinuity(stored: Position, server: Server, name: string, slot: S
   }
   if (!slot?.lsn) throw failure(`the slot ${name} is gone`, startOver)
   if (slot.isLost) throw failure(`the slot ${name} has exceeded max_slot_wal_keep_size`, startOver)
-  // Only stored positions are ever confirmed, so somebody else has moved or recreated such a slot.
+  // Only stored positions are ever confirmed, so another program has moved or recreated such a slot.
   if (lsnOf(slot.lsn) > lsnOf(stored.lsn))
     throw failure(`the slot ${name} is at ${slot.lsn}, past the stored position ${stored.lsn}`, startOver)
   if (lsnOf(server.lsn) < lsnOf(stored.lsn))
