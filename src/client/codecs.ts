@@ -4,6 +4,7 @@
  */
 import { checkOptions } from './check-options.js'
 import { readInt64, writeInt64 } from '#core/base/bytes/int64.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
 
 /** Converts a `T` to bytes and back. Both functions throw on invalid input. */
 export interface Codec<T> {
@@ -113,8 +114,14 @@ export function nullable<T>(codec: Codec<T>): Codec<T | null> {
   return {
     encode: (value) => (value === null || value === undefined ? null : codec.encode(value)),
     decode: (encoded) => (encoded === null ? null : codec.decode(encoded)),
-    prepare: codec.prepare?.bind(codec),
+    prepare: awaited(codec).prepare?.bind(codec),
   }
+}
+
+/** A promise in place of a codec would make every record look invalid, and readers may skip those. */
+export function awaited<T>(codec: Codec<T>): Codec<T> {
+  if (codec instanceof Promise) throw new StreamBusError('USAGE', 'the codec is a promise', { remedy: 'Await it.' })
+  return codec
 }
 
 function viewOf(of: Uint8Array): DataView {

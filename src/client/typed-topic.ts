@@ -6,7 +6,7 @@ import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { RecordHeader } from '#core/storage/log/record-batch.js'
 import { addAsyncDispose } from './async-dispose.js'
 import { checkOptions } from './check-options.js'
-import { type Codec, nullable } from './codecs.js'
+import { awaited, type Codec, nullable } from './codecs.js'
 import type { CallOptions } from './connection.js'
 import type { ConsumedRecord } from './consumed-record.js'
 import type { Consumer, ConsumerIterator } from './consumer.js'
@@ -93,7 +93,7 @@ export class TypedTopic<Value, Key> {
   constructor(client: TopicClient, name: string, value: Codec<Value>, key: Codec<Key>) {
     this.client = client
     this.name = name
-    this.codecs = { value, key: nullable(key) }
+    this.codecs = { value: awaited(value), key: nullable(key) }
   }
 
   /** Creates a producer for this topic. The options are those of `client.producer`. */

@@ -3,7 +3,10 @@
  * Runs on: the test process, with a broker in it; Chromium.
  */
 import { expect } from 'chai'
+import { setTimeout as delay } from 'node:timers/promises'
 import { flow, type FlowOptions } from '#src/client/flow/index.js'
+import { nullable, string } from '#src/client/index.js'
+import { Transactions } from '#src/client/transactions/transactions.js'
 import { launchChromium, TestSite } from '../browser/chromium.js'
 import { until } from '../support/until.js'
 import { failureOf, OneBroker } from './one-broker.js'
@@ -35,6 +38,61 @@ describe("a flow's state", () => {
     await addUp(4)
     expect(await at.values('out')).to.eql([1, 3, 7])
     expect(at.warnings).to.eql([])
+  })
+
+  for (const [fate, arrivalMs] of Object.entries({ 'has arrived': 0, 'arrives late': 1000, 'is lost': undefined })) {
+    it(`stays exact after an unanswered commit that ${fate}`, async () => {
+      await at.create({ in: 1, out: 1 })
+      await addUp(1)
+      await at.send('in', [['a', 2]])
+      const original = Object.getOwnPropertyDescriptor(Transactions.prototype, 'finish')!
+      let seenCount = 0
+      let arrival: Promise<unknown> | null | undefined
+      Transactions.prototype['finish'] = async function (commit, timeoutMs) {
+        const send = () => original.value.call(this, commit, timeoutMs)
+        if (!commit || seenCount === 0 || arrival !== undefined) return send()
+        arrival = arrivalMs === undefined ? null : delay(arrivalMs).then(send)
+        if (arrivalMs === 0) await arrival
+        throw new Error('no answer')
+      }
+      try {
+        await sums({}, (value) => ++seenCount && value).run({ ...at.toEnd, sessionTimeoutMs: 6000 })
+        await arrival
+      } finally {
+        Object.defineProperty(Transactions.prototype, 'finish', original)
+      }
+      await addUp(4)
+      expect(at.warnings.join()).to.include('loads its state again')
+      expect(seenCount).to.equal(arrivalMs === undefined ? 2 : 1)
+      expect(await at.values('out')).to.eql([1, 3, 7])
+    })
+  }
+
+  it("refuses a codec that wasn't awaited, which would make every record a dead letter", () => {
+    const codec = Promise.resolve(string)
+    const app = flow(at.client, 'app', { deadLetters: 'dead' })
+    for (const codecs of [{ key: codec }, { value: codec }]) {
+      expect(() => app.from({ name: 'in', ...codecs })).to.throw('the codec is a promise')
+      expect(() => at.client.topic('in', codecs)).to.throw('the codec is a promise')
+    }
+    expect(() => nullable(codec)).to.throw('the codec is a promise')
+  })
+
+  it("warns once while it can't see that a topic is quiet, and closes the window afterwards", async () => {
+    await at.create({ in: 1, out: 1 })
+    await at.send('in', [['a', 1]])
+    const admin = at.client.admin()
+    const listOffsets = admin.listOffsets.bind(admin)
+    let askedCount = 0
+    admin.listOffsets = (...args) => (++askedCount <= 3 ? Promise.reject(new Error('no leader')) : listOffsets(...args))
+    at.client.admin = () => admin
+    const app = flow(at.client, 'app', { idle: 100 })
+    app.from('in').window({ size: 100, grace: 0 }).count('count').to('out')
+    void app.run(at.live)
+    await until(async () => askedCount > 3 && (await at.values('out')).length > 0)
+    await app.close()
+    expect(at.warnings).to.have.length(1)
+    expect(at.warnings[0]).to.match(/can't see whether in is quiet.*no leader/)
   })
 
   it('is restored from behind an open transaction', async () => {

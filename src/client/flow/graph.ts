@@ -3,7 +3,7 @@
  * Runs on: main thread of clients. Touches: nothing.
  */
 import { checkOptions } from '../check-options.js'
-import { type Codec, json, nullable, string } from '../codecs.js'
+import { awaited, type Codec, json, nullable, string } from '../codecs.js'
 import { checkName, durationMs, usage } from './checks.js'
 import type { FlowOptions, FlowTopic } from './flow-types.js'
 import type { Step } from './step.js'
@@ -44,7 +44,11 @@ export function codedTopic<Value, Key>(topic: FlowTopic<Value, Key>): CodedTopic
   }
   if ('codecs' in given) return { name: given.name, ...given.codecs }
   checkOptions('a topic', given, { name: 1, key: 1, value: 1 }, true)
-  return { name: given.name, key: nullable<unknown>(given.key ?? string), value: given.value ?? json() }
+  return {
+    name: given.name,
+    key: nullable<unknown>(given.key ?? string),
+    value: awaited<unknown>(given.value ?? json()),
+  }
 }
 
 export class Graph {

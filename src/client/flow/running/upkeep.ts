@@ -13,6 +13,7 @@ const quietCheckMs = 1000
 const promptAnswerMs = 2000
 const trimIntervalMs = 30_000
 const endCheckMs = 20
+const warningIntervalMs = 60_000
 
 export interface UpkeepHost {
   /** The readers of the tasks that are running. */
@@ -27,6 +28,7 @@ export class Upkeep {
   private readonly context: RunContext
   private readonly host: UpkeepHost
   private readonly trimmed = new WeakMap<InputReader, number>()
+  private readonly warnedAtMs = new Map<string, number>()
   private mayTrim = true
 
   constructor(context: RunContext, host: UpkeepHost) {
@@ -99,7 +101,10 @@ export class Upkeep {
     if (readers.length === 0) return
     const askedAtMs = Date.now()
     // Without an answer, no partition counts as quiet.
-    const ends = await this.endsOf(topic, readers).catch(() => [])
+    const ends = await this.endsOf(topic, readers).catch((error: unknown) => {
+      this.report(`can't see whether ${topic} is quiet, so windows may close late`, error)
+      return []
+    })
     await this.host.betweenTransactions(() => {
       const isPrompt = Date.now() - askedAtMs <= promptAnswerMs || silenceMs === 0
       for (const [index, reader] of readers.entries()) {
@@ -131,12 +136,22 @@ export class Upkeep {
         await client.admin().deleteRecords(part.topic, part.partition, committedOffset, { signal })
         this.trimmed.set(reader, committedOffset)
       } catch (error) {
-        // After any other error, the next round tries again.
-        if (!StreamBusError.is(error) || error.name !== 'TOPIC_AUTHORIZATION_FAILED') return
+        if (!StreamBusError.is(error) || error.name !== 'TOPIC_AUTHORIZATION_FAILED')
+          return this.report(`can't delete the processed records of ${part.topic}`, error)
         this.mayTrim = false
         const remedy = 'Allow its token to delete there, or limit the topic with retention.bytes.'
         reporter.warn(`may not delete the processed records of ${part.topic}`, remedy, error)
       }
     }
+  }
+
+  /** Warns of a failure that the next round may overcome. */
+  private report(what: string, thrown: unknown): void {
+    const { client, reporter, signal } = this.context
+    if (signal.aborted || client.connection.state === 'closed') return
+    if (Date.now() - (this.warnedAtMs.get(what) ?? 0) < warningIntervalMs) return
+    this.warnedAtMs.set(what, Date.now())
+    const error = StreamBusError.from(thrown)
+    reporter.continues(`${what}: ${error.message}`, error)
   }
 }
