@@ -149,8 +149,9 @@ function plainText(name: string, text: string): string {
 /** Throws INVALID_CONFIG unless StreamBus or Kafka has such a setting. */
 export function checkTopicSettingName(name: string): void {
   if ((topicRowOf(name) ?? kafkaSettingOf(name)) !== undefined) return
-  throw new StreamBusError('INVALID_CONFIG',
-    `topic configuration ${name} is unknown; known are ${Object.keys(topicConfigTable).join(', ')}`)
+  const hint = name === 'confluent.value.schema.validation'
+    ? 'use schema.validation=id' : `known are ${Object.keys(topicConfigTable).join(', ')}`
+  throw new StreamBusError('INVALID_CONFIG', `topic configuration ${name} is unknown; ${hint}`)
 }
 
 function checkEntry(name: string, text: string): void {
