@@ -50,7 +50,7 @@ function Facts() {
   const storedBytes = brokerFigures.value?.brokers.reduce((sum, broker) => sum + Math.max(0, broker.storedBytes), 0)
   return (
     <p class="facts">
-      <Fact value={exactText(refused)}>writes refused this hour</Fact>
+      <Fact value={exactText(refused)}>{refused === 1 ? 'write' : 'writes'} refused this hour</Fact>
       {storedBytes !== undefined && <Fact value={sizeText(storedBytes)}>stored, with copies</Fact>}
       {fullInMs < Infinity ? (
         <Fact value={roughSpanText(fullInMs)}>until {isInCluster.value ? 'a' : 'the'} disk is full</Fact>

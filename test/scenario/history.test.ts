@@ -91,6 +91,21 @@ describe('the history on disk', () => {
     await stop()
   })
 
+  it('counts each refused write once, also over HTTP', async () => {
+    await start()
+    const countIn = ({ samples }) => samples.reduce((sum, { refused }) => sum + refused, 0)
+    try {
+      await client.admin().createTopic({ name: 'checked', configs: { 'schema.validation': 'id' } })
+      await fetch(`http://127.0.0.1:${broker.port}/v1/topics/checked/records`, { method: 'POST', body: '{}' })
+      const refusal = await client.producer().send({ topic: 'checked', value: '{}' }).catch(String)
+      expect(refusal).to.include('record 0 of the batch (counted from 0)')
+      const refusedAtMs = Date.now()
+      expect(countIn(await historyWith(({ samples }) => samples.at(-2)?.timeMs > refusedAtMs))).to.equal(2)
+    } finally {
+      await stop()
+    }
+  })
+
   it('is beside the reason why a connection is slow', async () => {
     await start()
     await client.admin().createTopic({ name: 'orders' })

@@ -122,7 +122,7 @@ export const errorTable = {
   FENCED_INSTANCE_ID: row(82, false, 409, 'A newer member has taken over this instance id.',
     'Give each running consumer an instance id of its own.'),
   INVALID_RECORD: row(87, false, 400, 'The broker rejects the record batch, because a field in it is invalid.',
-    'Correct the field in the message.'),
+    'Correct the record, and send it again.'),
   THROTTLING_QUOTA_EXCEEDED: row(89, true, 429, 'Too many requests or bytes are waiting for an answer.',
     'Wait for answers before you send more. The message names the limit.'),
   PRODUCER_FENCED: row(90, false, 409, 'A newer producer has taken over the transactional id.',

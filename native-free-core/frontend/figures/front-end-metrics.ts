@@ -19,6 +19,8 @@ export class FrontEndMetrics {
   readonly writer: MetricsWriter
   /** Refused writes by error, since the counts were last taken. */
   readonly refusedWrites = new Map<ErrorName, number>()
+  /** All of them since the start. */
+  refusedWriteCount = 0
   /** What readers were sent, by partition. */
   readonly reads = new ReadCounters()
   private readonly durationAt: number[]
@@ -145,6 +147,7 @@ export class FrontEndMetrics {
   }
 
   refusedWrite(error: ErrorName, count = 1): void {
+    this.refusedWriteCount += count
     this.refusedWrites.set(error, (this.refusedWrites.get(error) ?? 0) + count)
   }
 

@@ -113,7 +113,7 @@ export class RecordService {
 
   private explain(subject: string, { index, key, problem }: BadRecord): string {
     const latest = this.registry.log.state.liveVersions(subject).at(-1)
-    const record = `record ${index} of the batch`
+    const record = `record ${index} of the batch (counted from 0)`
     if (latest === undefined) return `${record} must fit the subject ${subject}, which has no schema; register one`
     const schema = key === plainKey ? `version ${latest.version}` : `schema ${key}`
     if (problem !== undefined) return `${record} doesn't fit ${schema} of ${subject}: ${problem}`

@@ -20,6 +20,8 @@ export interface SamplerSources {
   readonly proxies: readonly ShardProxy[]
   readonly gauges: MainGauges
   readonly connectionCount: () => number
+  /** Counts the batches of every protocol. */
+  readonly refusedWriteCount: () => number
   /** Publishes main's own counters. */
   readonly publish: () => void
   readonly nowMs: () => number
@@ -34,6 +36,7 @@ interface Reading {
   readonly read: number
   readonly readBytes: number
   readonly refused: number
+  readonly refusedBatches: number
   readonly produce: Histogram
   readonly commit: Histogram
   readonly collectionSeconds: number
@@ -113,6 +116,7 @@ export class BrokerSampler {
       read: sum('streambus_delivered_records_total') + sum('streambus_fetch_records_total'),
       readBytes: sum('streambus_delivered_bytes_total') + sum('streambus_fetch_bytes_total'),
       refused: main.slots[metricIndex('main', 'streambus_request_errors_total', produceKind)]!,
+      refusedBatches: this.sources.refusedWriteCount(),
       produce: histogram(values, 'streambus_request_duration_seconds', produceKind),
       commit: histogram(values, 'streambus_commit_duration_seconds'),
       collectionSeconds: histogram([main], 'streambus_gc_pause_seconds').sum,
@@ -133,7 +137,8 @@ export class BrokerSampler {
       writtenBytesPerS: perS(before.writtenBytes, after.writtenBytes),
       readPerS: perS(before.read, after.read),
       readBytesPerS: perS(before.readBytes, after.readBytes),
-      refused: after.refused - before.refused,
+      // The two overlap. Only the first has WebSocket requests that fail before they yield a batch.
+      refused: Math.max(after.refused - before.refused, after.refusedBatches - before.refusedBatches),
       produceP50Ms: known(percentileMs(produce, 50)),
       produceP99Ms: known(percentileMs(produce, 99)),
       commitP50Ms: known(percentileMs(commit, 50)),

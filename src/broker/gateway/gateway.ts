@@ -266,6 +266,7 @@ export class Gateway {
       boards: options.shards.map(({ board }) => board),
       reads: this.metrics.reads,
       refusedWrites: this.metrics.refusedWrites,
+      refusedWriteCount: () => this.metrics.refusedWriteCount,
       router: this.router,
       questions: () => this.services.questions,
       threads: () => [...threads, ...(options.otherFrontEnds?.() ?? [])],

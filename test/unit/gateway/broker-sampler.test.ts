@@ -19,6 +19,7 @@ describe("the broker's live figures", () => {
       proxies: [],
       gauges: { recent: () => ({ eventLoopDelayP99Ms: 0 }) } as MainGauges,
       connectionCount: () => 0,
+      refusedWriteCount: () => 0,
       publish: () => {},
       nowMs: () => nowMs,
     })
