@@ -278,6 +278,7 @@ describe('the PostgreSQL connector', () => {
       ['type', 'paid'],
     ])
     await worker.logs('outside of transactions are skipped')
+    await worker.logs('messages with the prefix "outer" are skipped; an event has out:TYPE:KEY')
   })
 
   it('keeps all events of an outbox that is recreated and published in one transaction', async () => {

@@ -132,6 +132,11 @@ describe("Connect's REST API", () => {
     expect((await one.call('GET /connectors')).body).to.deep.equal([])
   })
 
+  it('names the right method, and the group that lacks a connector', async () => {
+    expect((await one.call('POST /connectors/none/resume')).body.message).to.contain('Use PUT.')
+    expect((await one.call('GET /connectors/none')).body.message).to.match(/in the group \S+ .*--group/)
+  })
+
   it('refuses a body above 64 KiB', async () => {
     expect((await one.call('POST /connectors', { name: 'x'.repeat(65_536) })).status).to.equal(413)
   })

@@ -23,11 +23,6 @@ export class Refusal extends StreamBusError {
   }
 }
 
-function existing(name: string, stored: StoredConnector | undefined): StoredConnector {
-  if (stored !== undefined) return stored
-  throw new Refusal(404, `there is no connector "${name}"`, 'Check its name.')
-}
-
 export class Manager {
   readonly context: WorkerContext
 
@@ -36,7 +31,7 @@ export class Manager {
   }
 
   async get(name: string): Promise<StoredConnector> {
-    return existing(name, await this.context.store.connectors.get(name))
+    return this.existing(name, await this.context.store.connectors.get(name))
   }
 
   create(name: string, wanted: Wanted): Promise<StoredConnector> {
@@ -62,12 +57,12 @@ export class Manager {
 
   async setTarget(name: string, target: TargetState): Promise<void> {
     await this.context.store.change(name, (before) =>
-      before?.target === target ? before : { ...existing(name, before), target },
+      before?.target === target ? before : { ...this.existing(name, before), target },
     )
   }
 
   async restart(name: string): Promise<void> {
-    await this.context.store.change(name, (before) => ({ ...existing(name, before) }))
+    await this.context.store.change(name, (before) => ({ ...this.existing(name, before) }))
   }
 
   async withTask<Result>(name: string, act: (kind: ConnectorClass, task: Task) => Promise<Result>): Promise<Result> {
@@ -106,5 +101,11 @@ export class Manager {
       this.context.log(`warning: ${what}; delete it yourself`)
     }
     await this.context.store.delete(name)
+  }
+
+  private existing(name: string, stored: StoredConnector | undefined): StoredConnector {
+    if (stored !== undefined) return stored
+    const message = `there is no connector "${name}" in the group ${this.context.store.group}`
+    throw new Refusal(404, message, "Check its name, and its worker's --group.")
   }
 }

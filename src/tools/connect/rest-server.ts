@@ -3,7 +3,7 @@
  * Runs on: main. Touches: a listener, and a connection to the broker for each request.
  */
 import { once } from 'node:events'
-import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
+import { createServer, type IncomingMessage, METHODS, type Server, type ServerResponse } from 'node:http'
 import { createServer as createTlsServer } from 'node:https'
 import { isLoopbackAddress } from '#core/frontend/connections/addresses.js'
 import { Api, type DescribeSessionResponse, readDescribeSessionResponse } from '#core/wire/protocol/codecs.generated.js'
@@ -113,9 +113,13 @@ async function answer(manager: Manager, options: RestOptions, request: IncomingM
   if (path === '/health') return [200, { status: 'healthy', message: 'The worker is running.' }]
   const principal = await admit(request, options)
   const parts = path.split('/').filter((part) => part !== '')
-  const route = routes[`${request.method} /${parts.map((part, index) => (index === 1 ? '*' : part)).join('/')}`]
-  if (route === undefined)
-    throw new Refusal(404, `there is no route ${request.method} ${path}`, 'See docs/using/connect.md.')
+  const pattern = `/${parts.map((part, index) => (index === 1 ? '*' : part)).join('/')}`
+  const route = routes[`${request.method} ${pattern}`]
+  if (route === undefined) {
+    const methods = METHODS.filter((method) => `${method} ${pattern}` in routes)
+    const remedy = methods.length > 0 ? `Use ${methods.join(' or ')}.` : 'See docs/using/connect.md.'
+    throw new Refusal(404, `there is no route ${request.method} ${path}`, remedy)
+  }
   const result = await route({
     manager,
     name: parts[1] ?? '',

@@ -41,6 +41,7 @@ const confirmMs = 1000
 const checkTablesMs = 10_000
 /** Twice the session's wal_sender_timeout. */
 const maxSilenceMs = 120_000
+const maxSkippedPrefixes = 10
 
 export class ChangeStream {
   private readonly parts: StreamParts
@@ -57,6 +58,7 @@ export class ChangeStream {
   private storedAtMs = 0
   private silenceMs = 0
   private hasWarnedOfMessages = false
+  private readonly skippedPrefixes = new Set<string>()
 
   constructor(parts: StreamParts) {
     const { task, replication, start } = parts
@@ -177,6 +179,16 @@ export class ChangeStream {
     )
   }
 
+  /** A prefix may be another program's, or a typing error that loses events. */
+  private skip(prefix: string): [] {
+    const { task } = this.parts
+    const [own, name] = [task.settings['outbox.messages'], prefix.slice(0, 100).split(':', 1)[0]!]
+    if (own === '' || this.skippedPrefixes.has(name) || this.skippedPrefixes.size >= maxSkippedPrefixes) return []
+    this.skippedPrefixes.add(name)
+    task.log(`warning: messages with the prefix ${JSON.stringify(name)} are skipped; an event has ${own}:TYPE:KEY`)
+    return []
+  }
+
   private async learn(relation: Relation): Promise<void> {
     const { database, task, tables, start } = this.parts
     const followed = start.tables.find(({ id }) => id === relation.tableId)
@@ -192,7 +204,9 @@ export class ChangeStream {
   private recordsOf(change: Change, { lsn, timeUs, transactionId }: Begin): ProducerRecord[] {
     const { task } = this.parts
     if (change.kind === 'message')
-      return isOutboxMessage(task, change.prefix) ? [messageRecordOf(task, change.prefix, change.content)] : []
+      return isOutboxMessage(task, change.prefix)
+        ? [messageRecordOf(task, change.prefix, change.content)]
+        : this.skip(change.prefix)
     const origin = { lsn: change.lsn, timeUs, transactionId }
     if (change.kind === 'row') {
       const known = this.formats.get(change.tableId)

@@ -88,7 +88,7 @@ export async function prepareSlot(
   if (server.walLevel !== 'logical')
     throw failure(
       `wal_level is ${server.walLevel}`,
-      'Run ALTER SYSTEM SET wal_level = logical, and restart PostgreSQL.',
+      'Run ALTER SYSTEM SET wal_level = logical, and restart PostgreSQL. Then restart the connector.',
     )
   await endEarlierReader(database, name)
   const slot = await findSlot(database, name)
