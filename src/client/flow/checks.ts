@@ -39,7 +39,7 @@ export function synchronous<Result>(result: Result): Result {
   // The error below ends the run. The promise's own error would end the process first.
   result.catch(() => {})
   throw new ProgramError('USAGE', "a flow's function has returned a promise", {
-    remedy: 'Steps are synchronous. Look values up with join(), or call other systems from producer.transform().',
+    remedy: 'Steps are synchronous. Look values up with join(), or write to a topic whose consumer does the call.',
   })
 }
 
