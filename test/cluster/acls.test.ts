@@ -21,7 +21,7 @@ describe('ACLs in a cluster', () => {
   async function run(line: string, as = token): Promise<string> {
     const env = { STREAMBUS_SERVER: cluster.servers[0]!, STREAMBUS_TOKEN: as }
     const { exitCode, stdout, stderr } = await runCli(line.split(' '), { env, stdin: 'one\n' })
-    expect(exitCode, `${line}: ${stderr}`).to.equal(0)
+    expect(exitCode, `${line}: ${stderr}${stdout}`).to.equal(0)
     return stdout
   }
 
@@ -90,7 +90,7 @@ describe('ACLs in a cluster', () => {
   })
 
   it('let a team measure its topic, and keep hidden groups out of its metrics', async () => {
-    await run('bench produce --topic shop.orders --rate 100 --seconds 0.2')
+    await run('bench produce --topic shop.orders --rate 100 --seconds 0.2 --max-lateness 10000')
     await run('acl add shop --operations describe --cluster', admin.token)
     const metrics = async (as: string) => {
       const scrape = async (server: string) =>
