@@ -2,7 +2,6 @@
  * Builds uncompressed batches with the offsets, times and headers of the originals, and decoded keys and values.
  * Runs on: the schemas worker. Touches: its own memory.
  */
-import { writeAscii } from '#core/base/bytes/utf8.js'
 import { crc32cOf } from '#core/storage/log/crc32c.js'
 import {
   BatchAttribute,
@@ -85,12 +84,8 @@ export class DecodedBatches {
   }
 
   private header(name: string, id: number): void {
-    for (const text of [name, String(id)]) {
-      this.number(text.length)
-      this.reserve(text.length)
-      writeAscii(text, this.bytes, this.sizeBytes)
-      this.sizeBytes += text.length
-    }
+    this.sized(name)
+    this.sized(String(id))
   }
 
   private sized(data: string | Uint8Array | null): void {

@@ -33,18 +33,13 @@ export class AvroReader extends AvroCursor {
     return new Uint8Array(bytes)
   }
 
-  /** Converts the valid UTF-8 that ends at the position. */
-  protected string(start: number): string {
-    return decodeUtf8(this.bytes, start, this.position)
-  }
-
   private value(written: AvroType, wanted: AvroType, depth: number): unknown {
     this.step(depth)
     const writer = written.kind === 'union' ? this.choice(written.members) : written
     const reader = written === wanted ? writer : matchOf(wanted, writer)
     switch (reader?.kind) {
       case 'string':
-        return this.string(this.text())
+        return decodeUtf8(this.bytes, this.text(), this.position)
       case 'int':
         return this.int()
       case 'long':

@@ -14,18 +14,9 @@ import { decimalOf, jsonOf, shortFloat } from '../json-values.js'
 import { avroProblems } from './avro-compatibility.js'
 
 class JsonReader extends AvroReader {
-  /** A Buffer decodes strings faster than the code that browsers share. */
-  private view: { readonly of: Uint8Array; readonly buffer: Buffer } | undefined
-
   protected override binary(type: AvroType, bytes: Uint8Array): unknown {
     const scale = scaleOf(type)
     return scale === undefined ? bytes : decimalOf(bytes, scale)
-  }
-
-  protected override string(start: number): string {
-    const { bytes } = this
-    if (this.view?.of !== bytes) this.view = { of: bytes, buffer: Buffer.from(bytes.buffer, bytes.byteOffset) }
-    return this.view.buffer.toString('utf8', start, this.position)
   }
 
   protected override single(value: number): number {
