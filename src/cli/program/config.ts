@@ -38,14 +38,18 @@ export function addConfig(program: Command, environment: CliEnvironment): void {
     })
   const convert = config
     .command('convert')
-    .argument('<FILE>', "a Kafka broker's server.properties")
+    .argument('<FILE>', "a Kafka broker's server.properties, or a Compose or env file with its KAFKA_ variables")
+    .option('--service <NAME>', 'the service of a Compose file (default: its first broker)')
     .description("convert Kafka's configuration, and account for every key")
-    .action(async (file, _options, command) => {
+    .action(async (file, options, command) => {
       const { convertConfig } = await import('../commands/config-convert.js')
-      convertConfig(invocationOf(command, environment), file)
+      convertConfig(invocationOf(command, environment), file, options.service)
     })
   for (const command of [check, explain, print, convert]) localHelp(command)
-  examples(convert, environment, [['config convert server.properties > broker.yaml']])
+  examples(convert, environment, [
+    ['config convert server.properties > broker.yaml'],
+    ['config convert compose.yaml --service kafka-2'],
+  ])
   examples(check, environment, [['config check config/broker.yaml']])
   examples(explain, environment, [
     ['config explain', 'list all keys'],

@@ -8,17 +8,29 @@ import { StreamBusError } from '#core/base/errors/streambus-error.js'
 
 export type Fate = 'converted' | 'to do' | 'not supported' | 'unknown' | 'not needed'
 
+function variableOf(key: string): string {
+  return `KAFKA_${key.replaceAll('.', '_').toUpperCase()}`
+}
+
 export class Conversion {
   readonly config: Partial<Record<BrokerConfigKey, ConfigValue>> = {}
   readonly keys = new Map<string, { readonly fate: Fate; readonly reason: string }>()
   /** What the operator must do or know before the first start. */
   readonly steps: string[] = []
   readonly properties: ReadonlyMap<string, string>
-  private readonly file: string
+  readonly file: string
+  /** The variable that has set each property, if they come from an environment. */
+  private readonly names: ReadonlyMap<string, string> | undefined
 
-  constructor(file: string, properties: ReadonlyMap<string, string>) {
+  constructor(file: string, properties: ReadonlyMap<string, string>, names?: ReadonlyMap<string, string>) {
     this.file = file
+    this.names = names
     this.properties = properties
+  }
+
+  /** Spells a property as the converted file would. */
+  spelled(key: string): string {
+    return this.names === undefined ? key : (this.names.get(key) ?? variableOf(key))
   }
 
   account(key: string, fate: Fate, reason: string): void {
@@ -46,7 +58,7 @@ export class Conversion {
       .get(key)
       ?.replace(/(=|password|secret|jaas).*/is, '...')
       .slice(0, 200)
-    return new StreamBusError('USAGE', `${this.file}: ${key} is ${JSON.stringify(shown) ?? 'missing'}`, {
+    return new StreamBusError('USAGE', `${this.file}: ${this.spelled(key)} is ${JSON.stringify(shown) ?? 'missing'}`, {
       remedy: `Use ${expected}.`,
     })
   }

@@ -14,28 +14,36 @@ import { convertListeners } from './listeners.js'
 
 export function convertProperties(text: string, file: string): Conversion {
   const conversion = new Conversion(file, propertiesOf(text))
+  convertAll(conversion, (key, value) => {
+    // The rest of a broken value looks like a key, and may be part of a secret.
+    if (/^[a-z][\w-]*(\.[\w-]+)+$/i.test(key) && value !== '') return key
+    return `line ${text.split('\n').findIndex((one) => one.trimStart().split(/[=:\s]|\\$/, 1)[0] === key) + 1}`
+  })
+  return conversion
+}
+
+/** `labelOf` says how to list a key that is unknown. Throws if all are. */
+export function convertAll(conversion: Conversion, labelOf: (key: string, value: string) => string): void {
   convertBrokerKeys(conversion)
   convertFolder(conversion)
   convertListeners(conversion)
   convertTopicDefaults(conversion)
   for (const [key, value] of conversion.properties) {
     if (conversion.keys.has(key) || accountForOther(conversion, key, value)) continue
-    // The rest of a broken value looks like a key, and may be part of a secret.
-    const isKey = /^[a-z][\w-]*(\.[\w-]+)+$/i.test(key) && value !== ''
-    const line = text.split('\n').findIndex((one) => one.trimStart().split(/[=:\s]|\\$/, 1)[0] === key) + 1
-    const nearest = isKey
-      ? nearestOf(
-          key,
-          [...brokerMappings, ...topicMappings].map(([one]) => one),
-        )
-      : undefined
+    const label = labelOf(key, value)
+    const known = [...brokerMappings, ...topicMappings].map(([one]) => one)
+    const nearest = label === key ? nearestOf(key, known) : undefined
     const reason =
-      nearest === undefined ? 'These have no effect here. Check what they were for.' : `Did you mean ${nearest}?`
-    conversion.keys.set(isKey ? key : `line ${line}`, { fate: 'unknown', reason })
+      nearest === undefined
+        ? 'These have no effect here. Check what they were for.'
+        : `Did you mean ${conversion.spelled(nearest)}?`
+    conversion.keys.set(label, { fate: 'unknown', reason })
   }
-  if ([...conversion.keys.values()].some(({ fate }) => fate !== 'unknown')) return conversion
-  throw new StreamBusError('USAGE', `${file} has no setting of a Kafka broker`, {
-    remedy: 'Pass a server.properties, with lines such as node.id=1.',
+  if ([...conversion.keys.values()].some(({ fate }) => fate !== 'unknown')) return
+  throw new StreamBusError('USAGE', `${conversion.file} has no setting of a Kafka broker`, {
+    remedy:
+      'Pass a server.properties with lines such as node.id=1, a Compose file, or an env file with lines such as ' +
+      "KAFKA_NODE_ID=1. For Kubernetes or `docker run`, save the output of `env` in the broker's container.",
   })
 }
 
