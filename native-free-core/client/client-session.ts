@@ -16,6 +16,7 @@ import type { ByteWriter } from '#core/base/bytes/byte-writer.js'
 import type { Uuid } from '#core/base/bytes/uuid.js'
 import { assert } from '#core/base/errors/assert.js'
 import type { ErrorName } from '#core/base/errors/error-table.js'
+import { BatchRefusalError } from '#core/base/errors/batch-refusal-error.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import {
   Api,
@@ -25,6 +26,7 @@ import {
   readErrorBody,
   readFailurePush,
   readHelloResponse,
+  readProduceRefusal,
   readSubscriptionEndPush,
   type SubscriptionEndPush,
   writeAcceptCodecsRequest,
@@ -273,7 +275,11 @@ export class ClientSession {
     this.produceBytesInFlight -= request.produceBytes
     if ((header.flags & MessageFlag.error) === 0) return request.handler.succeeded(body)
     const { code, message } = readErrorBody(body)
-    const error = StreamBusError.fromCode(code, message)
+    let error = StreamBusError.fromCode(code, message)
+    if (request.api === Api.Produce && body.remainingBytes > 0) {
+      const { records, nextSequence } = readProduceRefusal(body)
+      error = new BatchRefusalError(error.name, message, records, nextSequence)
+    }
     request.handler.failed(error)
     // The broker decides whether a refused renewal ends the connection.
     if (request.api === Api.Hello || (request.api === Api.Authenticate && this.state !== 'ready')) throw error

@@ -13,8 +13,14 @@
  *
  * A batch that is too large for the topic is split in two and keeps its sequence numbers, and later batches are kept as
  * small. A record that is too large by itself ends up alone in a batch and fails.
+ *
+ * Outside a transaction, records that the broker refuses for their content are taken out, and the rest is sent again.
+ * That leaves a gap in the sequence numbers. If every attempt so far has a certain outcome, the queued batches are
+ * renumbered to close it. Otherwise an earlier attempt may be in the log, so every batch keeps its first number: the
+ * broker then recognises what it has, or refuses the batch behind the gap for its sequence.
  */
 import { assert } from '#core/base/errors/assert.js'
+import { BatchRefusalError } from '#core/base/errors/batch-refusal-error.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { BatchOptions, HeaderBytes } from '#core/storage/log/record-batch-builder.js'
 import { type BackoffOptions, backoffMs, retryBackoff } from './backoff.js'
@@ -54,6 +60,12 @@ export class PartitionProducer {
   private inFlightCount = 0
   private identity: ProducerIdentity | undefined
   private nextSequence = 0
+  /** The sequence that follows the acknowledged batches. It holds unless `isInDoubt`. */
+  private storedSequence = 0
+  /** Whether a batch with this producer id may be in the log, or may still get there, without an acknowledgement. */
+  private isInDoubt = false
+  /** Whether records were taken out since the queued batches were numbered. */
+  private hasGap = false
   private retryAtMs = 0
   private refusalCount = 0
   /**
@@ -164,7 +176,15 @@ export class PartitionProducer {
   setIdentity(identity: ProducerIdentity): void {
     assert(this.inFlightCount === 0, 'a producer id is changed while batches are in flight')
     this.identity = identity
-    this.nextSequence = 0
+    this.storedSequence = 0
+    this.isInDoubt = false
+    this.renumber()
+  }
+
+  private renumber(): void {
+    this.hasGap = false
+    if (this.isInDoubt) return
+    this.nextSequence = this.storedSequence
     for (const batch of this.batches) forgetNumber(batch)
   }
 
@@ -173,7 +193,8 @@ export class PartitionProducer {
    */
   nextToSend(nowMs: number): ProduceBatch | undefined {
     if (this.inFlightCount >= this.options.maxInFlight || this.identity === undefined) return undefined
-    if (nowMs < this.retryAtMs) return undefined
+    if (nowMs < this.retryAtMs || (this.hasGap && this.inFlightCount > 0)) return undefined
+    if (this.hasGap) this.renumber()
     const batch = this.batches[this.inFlightCount]
     if (batch === undefined || !this.mayFollow(batch)) return undefined
     assert(batch.state === 'queued', 'the batches in flight are not the oldest')
@@ -195,7 +216,7 @@ export class PartitionProducer {
     // A piece of a split batch already has its sequence number.
     if (identity.producerId >= 0 && batch.baseSequence < 0) {
       batch.baseSequence = this.nextSequence
-      this.nextSequence = sequenceAfter(this.nextSequence, batch.recordCount)
+      this.nextSequence = sequenceAfter(this.nextSequence, batch.builder.recordCount)
     }
     const { producerId, producerEpoch, isTransactional = false } = identity
     const { codec = 0, compress } = this.options
@@ -220,6 +241,7 @@ export class PartitionProducer {
     this.refusalCount = 0
     this.retryAtMs = 0
     batch.baseOffset = baseOffset
+    this.storedSequence = sequenceAfter(this.storedSequence, batch.builder.recordCount)
     this.finish(batch, undefined)
     this.mayHaveOvertaken = this.batches[0]?.state === 'in flight' ? this.batches[0] : undefined
   }
@@ -227,35 +249,62 @@ export class PartitionProducer {
   /** Handles an error response from the broker. `random` is in [0, 1). */
   refused(batch: ProduceBatch, error: StreamBusError, nowMs: number, random: number): void {
     if (batch.state !== 'in flight') return
-    if (error.name === 'DUPLICATE_SEQUENCE_NUMBER') return this.acknowledged(batch, -1)
+    // The broker doesn't recognise a part of a batch that it has stored, but it has gone past that part's sequence.
+    const isStoredPart = batch.isChanged && error instanceof BatchRefusalError && error.isPast(batch.baseSequence)
+    if (isStoredPart || error.name === 'DUPLICATE_SEQUENCE_NUMBER') return this.acknowledged(batch, -1)
     this.inFlightCount--
     batch.state = 'queued'
     this.lastRefusal = error
     if (isSequenceError(error)) return this.refusedForSequence(batch, nowMs, random)
     if (error.name === 'MESSAGE_TOO_LARGE') return this.refusedForSize(batch, error)
+    const isForContent = error.name === 'INVALID_RECORD' || error.name === 'INVALID_TIMESTAMP'
+    if (isForContent && !this.identity?.isTransactional) return this.refusedForContent(batch, error)
+    this.isInDoubt = true
     if (!error.retriable) return this.finish(batch, error)
     this.retryLater(nowMs, random)
   }
 
   private refusedForSequence(batch: ProduceBatch, nowMs: number, random: number): void {
     if (batch !== this.batches[0] || batch === this.mayHaveOvertaken) return
+    if (this.hasGap && !this.isInDoubt) return
     // Ask for the first new id at once, but back off if the refusals repeat.
     if (this.refusalCount++ > 0) this.waitBeforeRetry(nowMs, random)
     this.identity = undefined
   }
 
   private refusedForSize(batch: ProduceBatch, error: StreamBusError): void {
-    if (batch.recordCount === 1) return this.finish(batch, this.tooLarge(batch, error))
-    this.limitBytes = Math.min(this.limitBytes, batch.memoryBytes >> 1)
+    if (batch.builder.recordCount === 1) {
+      this.hasGap = !this.identity?.isTransactional
+      return this.finish(batch, this.tooLarge(batch, error))
+    }
+    this.limitBytes = Math.min(this.limitBytes, batch.builder.sizeBytes >> 1)
+    this.divide(batch)
+  }
+
+  private refusedForContent(batch: ProduceBatch, error: StreamBusError): void {
+    const { recordCount } = batch.builder
+    const errors = new Map<number, StreamBusError>()
+    for (const { index, message } of error instanceof BatchRefusalError ? error.records : []) {
+      const what = `${this.topic}-${this.partition}: ${message}`
+      if (index < recordCount) errors.set(index, new StreamBusError(error.name, what))
+    }
+    // A broker before release 0.20 names no record, so halves are tried. It wouldn't recognise a stored half.
+    if (errors.size === 0 && recordCount > 1 && !this.isInDoubt) return this.divide(batch)
+    this.hasGap = true
+    if (errors.size > 0) batch.takeOut(errors, this.pool)
+    if (errors.size === 0 || errors.size === recordCount) this.finish(batch, error)
+  }
+
+  private divide(batch: ProduceBatch): void {
     const { baseSequence } = batch
     const [first, second] = batch.divide(this.pool)
     first.baseSequence = baseSequence
-    second.baseSequence = baseSequence < 0 ? -1 : sequenceAfter(baseSequence, first.recordCount)
+    second.baseSequence = baseSequence < 0 ? -1 : sequenceAfter(baseSequence, first.builder.recordCount)
     this.batches.splice(this.batches.indexOf(batch), 1, first, second)
   }
 
   private tooLarge(batch: ProduceBatch, cause: StreamBusError): StreamBusError {
-    const what = `a record of ${batch.memoryBytes} bytes for ${this.topic}-${this.partition} is too large`
+    const what = `a record of ${batch.builder.sizeBytes} bytes for ${this.topic}-${this.partition} is too large`
     // The cause names the limit, which need not be the topic's.
     const limit = cause.message.includes('broker') ? 'that limit of the broker' : "the topic's max.message.bytes"
     const remedy = `Send a smaller record, compress, or raise ${limit}.`
@@ -275,6 +324,7 @@ export class PartitionProducer {
    * Requeues the batches in flight, whose responses will never arrive. They are resent at once on the next connection.
    */
   disconnected(error: StreamBusError): void {
+    if (this.inFlightCount > 0) this.isInDoubt = true
     for (const batch of this.batches) if (batch.state === 'in flight') batch.state = 'queued'
     this.inFlightCount = 0
     this.retryAtMs = 0
@@ -289,6 +339,7 @@ export class PartitionProducer {
     while (this.batches.length > 0 && this.batches[0]!.deadlineMs <= nowMs) {
       const batch = this.batches[0]!
       if (batch.state === 'in flight') this.inFlightCount--
+      this.isInDoubt = true
       this.finish(batch, this.timedOut(batch))
     }
   }
@@ -305,6 +356,7 @@ export class PartitionProducer {
   /** Fails every batch, because the topic is gone or the producer is closed. */
   failAll(error: StreamBusError): void {
     this.seal()
+    this.isInDoubt = true
     this.inFlightCount = 0
     while (this.batches.length > 0) this.finish(this.batches[0]!, error)
   }

@@ -1,6 +1,7 @@
 /**
  * One batch of a producer: holds its records until the broker responds, and then the outcome of each. A batch that the
- * broker finds too large is split. Callers keep waiting on the whole batch, which tracks its pieces.
+ * broker finds too large is split. Callers keep waiting on the whole batch, which tracks its pieces. A record that the
+ * broker refuses leaves the builder, but keeps its index.
  * Runs on: clients, browsers. Touches: the builders of its records.
  */
 import { encodeUtf8 } from '#core/base/bytes/utf8.js'
@@ -39,7 +40,7 @@ export class BuilderPool {
 export type BatchState = 'open' | 'queued' | 'in flight' | 'divided' | 'done'
 
 export class ProduceBatch {
-  readonly builder: RecordBatchBuilder
+  builder: RecordBatchBuilder
   readonly createdAtMs: number
   deadlineMs: number
   /** The original batch, if this one is a piece of it. */
@@ -47,7 +48,10 @@ export class ProduceBatch {
   /** The index of this batch's first record within `whole`. */
   readonly firstIndex: number
   state: BatchState = 'open'
+  /** It includes the records that were taken out. */
   recordCount = 0
+  /** For each record, its index in the builder, or its own error. Undefined until a record is taken out. */
+  private fates: (number | StreamBusError)[] | undefined
   /** The uncompressed size, which counts against the producer's memory limit. */
   memoryBytes = batchHeaderBytes
   /** The bytes to send, as a view of the builder's memory. */
@@ -78,37 +82,90 @@ export class ProduceBatch {
     return this.pieces.find((piece) => index < piece.firstIndex + piece.recordCount)!
   }
 
-  /** Returns the offset of record `index`, or -1 if it is unknown. */
-  offsetOf(index: number): number {
-    const { baseOffset, firstIndex } = this.pieceOf(index)
-    return baseOffset < 0 ? -1 : baseOffset + index - firstIndex
+  /** Whether it has other records than when it was first sent. */
+  get isChanged(): boolean {
+    return this.fates !== undefined
   }
 
-  /** Returns two halves that replace this batch. It must have at least two records. */
+  private fateOf(index: number): number | StreamBusError {
+    return this.fates?.[index - this.firstIndex] ?? index - this.firstIndex
+  }
+
+  /** Returns the error of record `index`, or undefined if it is stored. */
+  errorOf(index: number): StreamBusError | undefined {
+    const piece = this.pieceOf(index)
+    const fate = piece.fateOf(index)
+    return typeof fate === 'number' ? piece.error : fate
+  }
+
+  /** Returns the offset of record `index`, or -1 if it is unknown. */
+  offsetOf(index: number): number {
+    const piece = this.pieceOf(index)
+    const fate = piece.fateOf(index)
+    return piece.baseOffset < 0 || typeof fate !== 'number' ? -1 : piece.baseOffset + fate
+  }
+
+  /** Returns how many records from `index` on share its outcome. The batch must not be split. */
+  runAt(index: number): number {
+    const { fates = [], recordCount, firstIndex } = this
+    const start = index - firstIndex
+    let end = start
+    while (typeof fates[end] === 'number') end++
+    return this.fates === undefined ? recordCount : Math.max(1, end - start)
+  }
+
+  /** Takes out the records that have an error, by their index in the builder. */
+  takeOut(errors: ReadonlyMap<number, StreamBusError>, pool: BuilderPool): void {
+    const { builder } = this
+    const reader = readerOf(builder)
+    this.builder = pool.take()
+    this.fates = this.allFates().map((fate) => {
+      if (typeof fate !== 'number') return fate
+      reader.next()
+      return errors.get(fate) ?? addRecord(this.builder, reader)
+    })
+    this.bytes = undefined
+    pool.give(builder)
+  }
+
+  private allFates(): (number | StreamBusError)[] {
+    return this.fates ?? Array.from({ length: this.recordCount }, (_, index) => index)
+  }
+
+  /** Returns two halves that replace this batch. Its builder must have at least two records. */
   divide(pool: BuilderPool): [ProduceBatch, ProduceBatch] {
     const whole = this.whole ?? this
-    const halfCount = this.recordCount >> 1
-    const newPiece = (index: number) =>
-      new ProduceBatch(pool.take(), this.createdAtMs, this.deadlineMs, whole, this.firstIndex + index)
-    const halves: [ProduceBatch, ProduceBatch] = [newPiece(0), newPiece(halfCount)]
-    const reader = new RecordReader().over(new RecordBatchView(this.builder.finish()))
-    for (let index = 0; reader.next(); index++) addRecord(halves[index < halfCount ? 0 : 1], reader)
+    const fates = this.allFates()
+    const middle = fates.indexOf(this.builder.recordCount >> 1)
+    const reader = readerOf(this.builder)
+    const pieceOf = (start: number, end?: number): ProduceBatch => {
+      const piece = new ProduceBatch(pool.take(), this.createdAtMs, this.deadlineMs, whole, this.firstIndex + start)
+      piece.fates = fates
+        .slice(start, end)
+        .map((fate) => (typeof fate === 'number' && reader.next() ? addRecord(piece.builder, reader) : fate))
+      piece.recordCount = piece.fates.length
+      piece.memoryBytes = piece.builder.sizeBytes
+      piece.state = 'queued'
+      return piece
+    }
+    const halves: [ProduceBatch, ProduceBatch] = [pieceOf(0, middle), pieceOf(middle)]
     const pieces = whole.pieces ?? [this]
     pieces.splice(pieces.indexOf(this), 1, ...halves)
     whole.pieces = pieces
     this.state = 'divided'
     this.bytes = undefined
-    for (const half of halves) {
-      half.state = 'queued'
-      half.attemptCount = 0
-    }
     pool.give(this.builder)
     return halves
   }
 }
 
-function addRecord(batch: ProduceBatch, { key, value, timestamp, headers }: RecordReader): void {
+function readerOf(builder: RecordBatchBuilder): RecordReader {
+  return new RecordReader().over(new RecordBatchView(builder.finish()))
+}
+
+/** Returns the record's index in the builder. */
+function addRecord(builder: RecordBatchBuilder, { key, value, timestamp, headers }: RecordReader): number {
   const headerBytes = headers.map((header) => ({ key: encodeUtf8(header.key), value: header.value }))
-  batch.memoryBytes = batch.builder.append(key, value, timestamp, headerBytes)
-  batch.recordCount++
+  builder.append(key, value, timestamp, headerBytes)
+  return builder.recordCount - 1
 }

@@ -6,6 +6,8 @@ import (
 	"sync"
 	"time"
 
+	"google.golang.org/grpc/codes"
+
 	pb "streambus.example/streambus.git/sdk/go/internal/streambusv1"
 )
 
@@ -134,7 +136,7 @@ func (c *consumeCall) enlist(request *pb.ConsumeRequest_Enlist) error {
 	select {
 	case problem := <-c.enlisted:
 		if problem != nil {
-			return problemError(problem)
+			return problemError(codes.Aborted, problem)
 		}
 		return nil
 	case <-time.After(callTimeout):

@@ -88,8 +88,8 @@ func timeoutError(limit time.Duration) *Error {
 		"Check the broker; the request may have taken effect.", "no broker answered within %v", limit)
 }
 
-func problemError(problem *pb.Problem) *Error {
-	return newError(codes.Aborted, problem.Name, problem.Remedy, "%s", problem.Message)
+func problemError(code codes.Code, problem *pb.Problem) *Error {
+	return newError(code, problem.GetName(), problem.GetRemedy(), "%s", problem.GetMessage())
 }
 
 // callError translates the failure of a gRPC call.

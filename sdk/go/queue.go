@@ -26,6 +26,7 @@ type batch struct {
 	message  *pb.ProduceRequest_Append
 	records  []*Pending
 	doubtful bool
+	refused  map[int]error // by index; the broker leaves these records out
 }
 
 func (q *recordQueue) push(record *Record, pending *Pending) {
@@ -68,7 +69,7 @@ func (q *recordQueue) cut(number uint64) *batch {
 	message.ProtoReflect().SetUnknown(bytes.Clone(q.encoded.Next(encodedSize)))
 	records := q.records[:count:count]
 	q.records, q.size = q.records[count:], q.size-size
-	return &batch{message, records, doubtful}
+	return &batch{message: message, records: records, doubtful: doubtful}
 }
 
 func (q *recordQueue) drain() []*Pending {

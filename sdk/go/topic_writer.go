@@ -80,7 +80,7 @@ func (w *topicWriter) call(ctx context.Context, try *attempt) error {
 	}
 	// A failed Send ends the call, and the inbox reports why.
 	in := newInbox(ctx, stream)
-	open := &pb.ProduceRequest_Open{Topic: w.topic, Producer: w.name, Marks: maps.Clone(w.marks)}
+	open := &pb.ProduceRequest_Open{Topic: w.topic, Producer: w.name, Marks: maps.Clone(w.marks), CanResend: true}
 	_ = stream.Send(&pb.ProduceRequest{Kind: &pb.ProduceRequest_Open_{Open: open}})
 	idle := time.NewTimer(idleTimeout)
 	for sent := 0; ; {
@@ -100,6 +100,9 @@ func (w *topicWriter) call(ctx context.Context, try *attempt) error {
 			}
 			if err := w.accept(response); err != nil {
 				return err
+			}
+			if response.GetResend() != nil {
+				sent = 0
 			}
 			if answered = response.GetAppended() != nil; answered {
 				sent--
@@ -126,18 +129,54 @@ func (w *topicWriter) accept(response *pb.ProduceResponse) error {
 	if opened := response.GetOpened(); opened != nil {
 		w.name, w.opened = opened.Producer, true
 	}
+	if resend := response.GetResend(); resend != nil {
+		return w.skip(resend)
+	}
 	answer := response.GetAppended()
 	if answer == nil {
 		return nil
 	}
 	count := min(len(answer.Places.GetPartitions()), len(answer.Places.GetOffsets()))
 	if !w.opened || len(w.open) == 0 || answer.Number != w.open[0].message.Number || count != len(w.open[0].records) {
-		return newError(codes.Internal, "MALFORMED_FRAME", "Report this as a bug.",
-			"the answer to append %d doesn't match the request", answer.Number)
+		return mismatchError(answer.Number)
 	}
-	w.producer.settle(w.topic, w.open[0].records, answer.Places, nil)
+	oldest, start := w.open[0], 0
+	storeUpTo := func(end int) {
+		places := &pb.Places{Partitions: answer.Places.Partitions[start:], Offsets: answer.Places.Offsets[start:]}
+		w.producer.settle(w.topic, oldest.records[start:end], places, nil)
+	}
+	for _, index := range slices.Sorted(maps.Keys(oldest.refused)) {
+		storeUpTo(index)
+		w.producer.settle(w.topic, oldest.records[index:index+1], nil, oldest.refused[index])
+		start = index + 1
+	}
+	storeUpTo(count)
 	w.open = slices.Delete(w.open, 0, 1)
 	return nil
+}
+
+// skip notes the records that the broker refuses. They fail when their append is answered.
+func (w *topicWriter) skip(resend *pb.ProduceResponse_Resend) error {
+	if len(w.open) == 0 || resend.Number != w.open[0].message.Number {
+		return mismatchError(resend.Number)
+	}
+	oldest := w.open[0]
+	if oldest.refused == nil {
+		oldest.refused = map[int]error{}
+	}
+	for _, refusal := range resend.Refusals {
+		if int(refusal.Index) >= len(oldest.records) {
+			return mismatchError(resend.Number)
+		}
+		oldest.refused[int(refusal.Index)] = problemError(codes.InvalidArgument, refusal.Problem)
+	}
+	oldest.message.Skips = append(oldest.message.Skips, resend.Skips...)
+	return nil
+}
+
+func mismatchError(number uint64) error {
+	return newError(codes.Internal, "MALFORMED_FRAME", "Report this as a bug.",
+		"the answer to append %d doesn't match the request", number)
 }
 
 // fill opens the appends that may go now. While others are open, one that isn't full waits for an answer.

@@ -182,7 +182,7 @@ export class Producer {
     return new Promise((resolve) => {
       const fail = (error: StreamBusError) => resolve(rejectAtCaller(error))
       const settle: Settle = (batch, index, partition) => {
-        const { error } = batch.pieceOf(index)
+        const error = batch.errorOf(index)
         if (error !== undefined) return fail(error)
         resolve({ topic: record.topic, partition, offset: batch.offsetOf(index) })
       }
@@ -465,15 +465,19 @@ export class Producer {
   }
 
   private report(batch: ProduceBatch, { topic, partition }: Slot): void {
-    const { error, recordCount, baseOffset, attemptCount } = batch
     const { onDelivery } = this
-    if (onDelivery !== undefined) {
-      const retryCount = Math.max(0, attemptCount - 1)
-      const report: DeliveryReport = { topic, partition, baseOffset, recordCount, retryCount, error }
-      return callSafely(() => onDelivery(report))
-    }
     const whole = batch.whole ?? batch
-    if (whole.awaitedCount < whole.recordCount) this.unreported ??= error
+    const retryCount = Math.max(0, batch.attemptCount - 1)
+    for (let index = batch.firstIndex; index < batch.firstIndex + batch.recordCount; ) {
+      const recordCount = batch.runAt(index)
+      const error = batch.errorOf(index)
+      if (onDelivery !== undefined) {
+        const baseOffset = batch.offsetOf(index)
+        const report: DeliveryReport = { topic, partition, baseOffset, recordCount, retryCount, error }
+        callSafely(() => onDelivery(report))
+      } else if (whole.awaitedCount < whole.recordCount) this.unreported ??= error
+      index += recordCount
+    }
   }
 
   private wakeReady(): void {
@@ -666,7 +670,7 @@ function whenDone(batch: ProduceBatch, listener: (batch: ProduceBatch) => void):
 /** Ends the span of the batch's newest record. */
 function endWhenDone(batch: ProduceBatch, partition: number, end: EndSpan): void {
   const index = batch.recordCount - 1
-  whenDone(batch, () => end(batch.pieceOf(index).error, partition, batch.offsetOf(index)))
+  whenDone(batch, () => end(batch.errorOf(index), partition, batch.offsetOf(index)))
 }
 
 /** Rethrows a callback's error as an uncaught error, so that it doesn't break the connection. */

@@ -47,9 +47,7 @@ export class SendGroup {
         this.onDone = resolve
       })
     }
-    const errors = this.places.map((place) =>
-      StreamBusError.is(place) ? place : place.batch.pieceOf(place.index).error,
-    )
+    const errors = this.places.map((place) => (StreamBusError.is(place) ? place : place.batch.errorOf(place.index)))
     const firstIndex = errors.findIndex((error) => error !== undefined)
     if (firstIndex >= 0) throw this.failure(errors[firstIndex]!, firstIndex, errors)
     return (this.places as Place[]).map(({ topic, partition, batch, index }) => {

@@ -3,8 +3,10 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
+import { seedOfRun, withSeedAsync } from '../../bench/support/random.js'
 import { runCli } from '../support/run-cli.js'
-import { expectCopiedOnce, expectSame, untilCommitted } from './guarantees.js'
+import { BareRegistry } from '../support/schema-fixture.js'
+import { expectCopiedOnce, expectSame, grouped, untilCommitted } from './guarantees.js'
 import type { Driver, Sdk } from './sdk.js'
 import { numbers, Stage } from './stage.js'
 
@@ -66,6 +68,37 @@ export async function tooLarge(sdk: Sdk): Promise<void> {
   const brief = (value: string): string => `${value.slice(0, 3)} of ${value.length} bytes`
   const stored = (await stage.read('tasks')).map(({ value }) => brief(value))
   expectSame(stored, producer.sent.filter(({ length }) => length < 1 << 20).map(brief), 'the other records')
+}
+
+export function refusedBySchema(sdk: Sdk): Promise<void> {
+  return withSeedAsync(seedOfRun(), 'npm run test:sdk -- --fgrep "schema refuses"', async (random) => {
+    const stage = await Stage.broker(3)
+    const registry = new BareRegistry(Number(new URL(stage.server).port))
+    await registry.add('tasks-value', { type: 'string' }, { schemaType: 'JSON' })
+    await stage.client.admin().alterTopicConfig('tasks', { 'schema.validation': 'value' })
+    const cuts = 4
+    const proxy = await stage.proxy(cuts, () => ({ cutAfterBytesDown: random.between(4000, 12_000) }))
+    const producer = sdk.drive(`produce ${proxy.address} tasks`)
+    for (let round = 0; round < 6 || proxy.faultCount < cuts; round++) {
+      const share = [0.01, 0.5, 0][round % 3]!
+      // A megabyte at a time keeps several appends open.
+      const lines = numbers(producer.sent.length, 300)
+      producer.send(lines.map((line) => (random.chance(share) ? line : `"${line.padEnd(3000, '.')}"`)))
+      await producer.untilAnswered(producer.sent.length - 150)
+    }
+    await producer.finish()
+    const byLine = (kind: string): string[][] => producer.lines(kind).sort(([a], [b]) => Number(a) - Number(b))
+    const bad = producer.sent.filter((value) => !value.startsWith('"')).map((line) => `${line} INVALID_RECORD`)
+    expectSame(
+      byLine('failed').map((words) => words.join(' ')),
+      bad,
+      'the failed lines',
+    )
+    const reported = byLine('stored').map(([line, partition, offset]) => [partition, offset, line])
+    const stored = (await stage.read('tasks')).map((one) => [one.partition, one.offset, parseInt(one.value.slice(1))])
+    expect(stored).to.have.length(producer.sent.length - bad.length)
+    expectSame(grouped(reported), grouped(stored), 'the other records, in the order of sending')
+  })
 }
 
 /** gRPC's libraries refuse to receive more than 4 MiB by default. */

@@ -4,7 +4,7 @@
  */
 import { AssertionError, expect } from 'chai'
 import { expiredToken, mutualTls } from './access.js'
-import { large, poisonInConsume, poisonInTransform, tooLarge } from './bad-records.js'
+import { large, poisonInConsume, poisonInTransform, refusedBySchema, tooLarge } from './bad-records.js'
 import {
   consumeThroughCuts,
   frozenConnection,
@@ -30,6 +30,7 @@ const scenarios = {
   'retries a failing record, makes it a dead letter, and takes it back': poisonInConsume,
   'isolates a failing record in a transform': poisonInTransform,
   'fails only the record that is too large': tooLarge,
+  'fails only the records that a schema refuses, through cut connections': refusedBySchema,
   'sends and reads a record of 5 MiB': large,
   'replaces an expired token, and fails without a fresh one': expiredToken,
   'uses TLS with a client certificate, and checks the broker': mutualTls,

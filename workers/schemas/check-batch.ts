@@ -1,10 +1,11 @@
 /**
- * Finds the first record of a batch whose value doesn't fit its topic's schemas.
+ * Finds the records of a batch whose values don't fit their topic's schemas.
  * Runs on: the schemas worker. Touches: the batch.
  */
+import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import { schemaLimits } from '#core/base/config/schema-limits.js'
 import { RecordSchema } from '#core/frontend/schemas/record-schema.js'
-import { plainKey, type ResultOf, type TaskOf } from '#core/frontend/workers/schema-messages.js'
+import { type BadRecord, plainKey, type ResultOf, type TaskOf } from '#core/frontend/workers/schema-messages.js'
 import { RecordBatchView, RecordReader } from '#core/storage/log/record-batch.js'
 import type { SchemaKey } from '#core/wire/schemas/framing.js'
 import { unpack } from '../shared/unpack.js'
@@ -14,27 +15,30 @@ import { readerOf, reasonOf } from './readers.js'
 const place = new RecordSchema('value')
 
 export function checkBatch(task: TaskOf<'check'>): ResultOf<'check'> {
-  if (task.batches.length === 0) return { bad: undefined }
+  if (task.batches.length === 0) return { bad: [] }
   const record = new RecordReader().over(new RecordBatchView(task.batches), unpack)
   const readers = new Map<SchemaKey, ValueReader | null | undefined>()
+  const bad: BadRecord[] = []
   let isComplete = true
-  for (let index = 0; record.next(); index++) {
+  for (let index = 0; bad.length < fixedLimits.refusedRecords && record.next(); index++) {
     const key = place.keyOf(record) ?? plainKey
     if (place.start < 0) continue
     let reader = readers.get(key)
     if (reader === undefined && !readers.has(key)) {
       if (readers.size === schemaLimits.schemasPerBatch) {
         if (!isComplete) break
-        return { bad: { index, key, problem: `a batch may use at most ${readers.size} schemas` } }
+        // Without the bad records so far, the rest may keep to the limit.
+        if (bad.length > 0) return { bad }
+        return { bad: [{ index, key, problem: `a batch may use at most ${readers.size} schemas` }] }
       }
       readers.set(key, (reader = readerOf(task, 'value', key)))
     }
     isComplete &&= reader !== undefined
     if (!isComplete) continue
     const problem = reader && task.checksValues ? problemOf(reader, record.bytes) : undefined
-    if (reader === null || problem !== undefined) return { bad: { index, key, problem } }
+    if (reader === null || problem !== undefined) bad.push({ index, key, problem })
   }
-  return isComplete ? { bad: undefined } : { needs: { key: [], value: [...readers.keys()] } }
+  return isComplete ? { bad } : { needs: { key: [], value: [...readers.keys()] } }
 }
 
 function problemOf(reader: ValueReader, bytes: Uint8Array): string | undefined {

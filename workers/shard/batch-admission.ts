@@ -6,6 +6,7 @@
 import { readInt64 } from '#core/base/bytes/int64.js'
 import type { TopicConfig } from '#core/base/config/topic-config.js'
 import { errorTable } from '#core/base/errors/error-table.js'
+import { isBadTime } from '#core/storage/log/bad-records.js'
 import { refusalCode } from '#core/storage/log/batch-refusal.js'
 import { checkCopiedBatch, isCopied, missingRecordsOf } from '#core/storage/log/copied-batch.js'
 import {
@@ -115,13 +116,11 @@ function checkRecords(
   return areExact ? 'ok' : 'number'
 }
 
-/** A timestamp far in the future would keep its segment forever. -1 means that the producer set none. */
 function checkTimes(facts: BatchFacts, config: TopicConfig, nowMs: number): number {
   const { minTimestamp, maxTimestamp } = facts
   const oldest = minTimestamp === -1 ? maxTimestamp : minTimestamp
   if (maxTimestamp - nowMs > config.timestampAfterMaxMs) facts.refusalDetail = maxTimestamp
-  else if (oldest !== -1 && Math.min(nowMs - oldest, Number.MAX_SAFE_INTEGER) > config.timestampBeforeMaxMs) {
-    facts.refusalDetail = oldest
-  } else return 0
+  else if (isBadTime(oldest, config, nowMs)) facts.refusalDetail = oldest
+  else return 0
   return errorTable.INVALID_TIMESTAMP.code
 }

@@ -209,7 +209,7 @@ export class Partition {
     if (refusal !== 0) return refusal
     if (origin === Origin.client) {
       const problem = this.refusalOfBatch(batch)
-      if (problem !== 0) return problem
+      if (problem !== 0 && !this.hasAgedSinceStored(batch, problem)) return problem
       const known = this.replica.check(batch)
       if (known.kind === 'error') {
         batch.refusalDetail = known.expected
@@ -312,6 +312,11 @@ export class Partition {
   awaitAgreement(completion: Completion, requestId: number, offset: number): void {
     const waiting = this.set?.leadership ?? this.shard.commit.completions
     waiting.push(completion, requestId, this.replica, offset)
+  }
+
+  /** A retry's timestamps can be too old by now, although its first attempt is in the log. */
+  private hasAgedSinceStored(batch: IncomingBatch, refusal: number): boolean {
+    return refusal === errorTable.INVALID_TIMESTAMP.code && this.replica.check(batch).kind === 'duplicate'
   }
 
   private refusalOfBatch(batch: IncomingBatch): number {

@@ -31,6 +31,7 @@ import {
   shortAnswerBytes,
   UnreadReply,
 } from '#core/threads/mailbox/shard-frames.js'
+import { refusalBytesFor, writeRefusal } from '#core/threads/mailbox/refusal-bitmap.js'
 import { Doorbell } from '#core/threads/ring/doorbell.js'
 import { largestBodyBytes, RingConsumer, RingProducer } from '#core/threads/ring/ring.js'
 import type { Journal } from '../shared/journal.js'
@@ -111,6 +112,24 @@ export class ReplyPort {
     appendMs = -1,
   ): void {
     const at = this.claim(ReplyType.produce, ProduceReply.sizeBytes, requestId, code)
+    this.finishProduce(at, baseOffset, logStartOffset, committedMs, appendMs)
+  }
+
+  /** Refuses a batch of `recordCount` records, at least two, because of those at `indexes`. */
+  refuseRecords(requestId: number, code: number, detail: number, recordCount: number, indexes: number[]): void {
+    const refusalBytes = refusalBytesFor(recordCount)
+    const at = this.claim(ReplyType.produce, ProduceReply.sizeBytes + refusalBytes, requestId, code)
+    writeRefusal(this.view, at + ProduceReply.sizeBytes, refusalBytes, indexes)
+    this.finishProduce(at, detail, -1, 0, -1)
+  }
+
+  private finishProduce(
+    at: number,
+    baseOffset: number,
+    logStartOffset: number,
+    committedMs: number,
+    appendMs: number,
+  ): void {
     this.view.setFloat64(at + ProduceReply.baseOffsetAt, baseOffset, true)
     this.view.setFloat64(at + ProduceReply.logStartOffsetAt, logStartOffset, true)
     this.view.setFloat64(at + ProduceReply.committedMsAt, committedMs, true)

@@ -3,6 +3,8 @@
  * Runs on: shard worker. Touches: request rings, reply ports. Nothing is allocated per request.
  */
 import { assert } from '#core/base/errors/assert.js'
+import { findBadRecords } from '#core/storage/log/bad-records.js'
+import { RecordBatchView } from '#core/storage/log/record-batch.js'
 import { errorTable } from '#core/base/errors/error-table.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import {
@@ -427,8 +429,19 @@ export class ShardAdapter {
     }
     this.shard.metrics.produceError()
     const detail = partition === undefined ? -1 : batch.refusalDetail
-    if (answer !== undefined) port.produce(requestId, code, detail, partition?.visibleStart ?? -1, 0)
+    if (answer === undefined || (detail !== -1 && this.refuseRecords(port, requestId, code, partition!))) return true
+    port.produce(requestId, code, detail, partition?.visibleStart ?? -1, 0)
     return true
+  }
+
+  /** Answers with the bad records of `this.batch`. Returns false if there is nothing to list. */
+  private refuseRecords(port: ReplyPort, requestId: number, code: number, { config }: Partition): boolean {
+    const { bytes, at, lengthBytes, refusalDetail } = this.batch
+    const batch = new RecordBatchView(bytes.subarray(at, at + lengthBytes))
+    if (batch.recordCount < 2 || batch.codec !== 0) return false
+    const indexes = findBadRecords(batch, { code, limits: config, nowMs: this.shard.commit.nowMs })
+    if (indexes.length > 0) port.refuseRecords(requestId, code, refusalDetail, batch.recordCount, indexes)
+    return indexes.length > 0
   }
 
   private fetch(port: ReplyPort, requestId: number, partitionId: number): void {

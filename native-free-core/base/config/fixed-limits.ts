@@ -59,6 +59,8 @@ export const fixedLimits = {
   httpPageMs: 2000,
   /** A longer resume token is sent only in the body, because nginx refuses a response whose headers exceed 4 KiB. */
   httpHeaderTokenCharacters: 2000,
+  /** The bad records that the refusal of one batch names. */
+  refusedRecords: 1000,
   /** One gRPC message: the largest record that any topic takes, and what surrounds it. */
   grpcMessageBytes: 17 * KiB * KiB,
   /** A request for health or reflection, which need no token. */

@@ -9,4 +9,6 @@ export const inputLimits = {
   lineBytes: 64 * MiB,
   /** The largest `max.message.bytes`. Without a limit, an unclosed quote would turn the whole file into one row. */
   csvRowBytes: 16 * MiB,
+  /** The refused lines that the summary of --json lists. Until then they take memory. */
+  listedRefusals: 100_000,
 } as const

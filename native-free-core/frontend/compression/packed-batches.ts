@@ -9,6 +9,7 @@ import { copyOfBytes } from '#core/base/bytes/copy-bytes.js'
 import { defaultMaxDecompressedBytes } from '#core/base/config/buffer-sizes.js'
 import type { ThreadGate } from '../fair/thread-gate.js'
 import { errorTable } from '#core/base/errors/error-table.js'
+import { findBadRecords, isBadTime, type TimeLimits } from '#core/storage/log/bad-records.js'
 import { refusalCode } from '#core/storage/log/batch-refusal.js'
 import { checkCopiedBatch, isCopied, missingRecordsOf } from '#core/storage/log/copied-batch.js'
 import {
@@ -50,15 +51,24 @@ interface BatchOwner extends ProduceOwner {
   readonly principal: Principal
 }
 
+type Verdict = BatchProblem | 'timestamp' | 'ok'
+
+interface Times {
+  /** The wall clock. */
+  nowMs(): number
+  limitsOf(partitionId: number): TimeLimits | undefined
+}
+
 interface WaitingBatch {
   readonly proxy: ProduceTarget
   /** Holds its own copy of the bytes. */
   readonly produced: ProducedBatch
   readonly needsKeys: boolean
   /** Undefined while it is being checked. */
-  verdict: BatchProblem | 'ok' | undefined
-  /** The record with the problem, or -1. */
-  record: number
+  verdict: Verdict | undefined
+  /** The record with the problem, or the bad timestamp, or -1. */
+  detail: number
+  badRecords?: readonly number[]
   /** Its topic, until the batch is known to fit that topic's schemas. */
   unchecked: TopicImage | undefined
   error?: StreamBusError
@@ -86,6 +96,8 @@ export class PackedBatches {
   /** If set, sampled records are noted while their batch is unpacked. */
   tracer: StoreTracer | undefined
   schemas: SchemaChecks | undefined
+  /** The shard sees only the first and the latest timestamp of a compressed batch, so they are checked here. */
+  times: Times | undefined
 
   /** `flushShards` wakes the shards that got batches. */
   constructor(
@@ -146,7 +158,7 @@ export class PackedBatches {
       produced: { ...produced, bytes: own, start: 0, sampled: this.tracer?.listFor(owner) },
       needsKeys: this.needsKeys(produced.partitionId),
       verdict: undefined,
-      record: -1,
+      detail: -1,
       unchecked: origin === 'forwarded' ? undefined : this.schemas?.topicOf(produced.partitionId),
     }
     queue.batches.push(batch)
@@ -174,14 +186,15 @@ export class PackedBatches {
   }
 
   private handOver(owner: BatchOwner, batch: WaitingBatch): void {
-    const { proxy, produced, verdict, record, error } = batch
+    const { proxy, produced, verdict, detail, badRecords, error } = batch
     const { token, partitionId, acks, length: batchBytes, startedMs } = produced
-    const code = error?.code ?? (verdict === 'ok' ? proxy.produce(owner, produced) : refusalCode(verdict!))
+    const code = error?.code ?? (verdict === 'ok' ? proxy.produce(owner, produced) : codeOf(verdict!))
     if (code === 0 || acks === 0) return
     owner.produced({
       token,
       code,
-      baseOffset: record,
+      baseOffset: detail,
+      badRecords,
       logStartOffset: -1,
       partitionId,
       batchBytes,
@@ -196,12 +209,12 @@ export class PackedBatches {
     const problem = batch.validate()
     if (problem !== 'ok' || (batch.codec === 0 && this.schemas!.passes(topic, batch, account))) return problem
     const refusal = await this.schemas!.refusalOf(topic, batch.bytes, account)
-    if (refusal !== undefined) Object.assign(waiting, { error: refusal.error, record: refusal.index })
+    if (refusal !== undefined) waiting.error = refusal
     return 'ok'
   }
 
   /** Lets through batches that the shard will refuse anyway, so that the shard reports the reason. */
-  private async check(waiting: WaitingBatch, account: Account): Promise<BatchProblem | 'ok'> {
+  private async check(waiting: WaitingBatch, account: Account): Promise<Verdict> {
     this.codecs.prepare()
     const batch = new RecordBatchView(waiting.produced.bytes)
     if (batch.bytes.length < batchHeaderBytes || batch.codec === 0 || batch.validate() !== 'ok') return 'ok'
@@ -214,15 +227,28 @@ export class PackedBatches {
     if (sizeBytes < batch.recordCount * minRecordBytes) return 'packedCount'
     const unpack = this.codecs.unpackerOf(batch.codec)
     if (unpack === undefined) return 'ok'
-    const inspect = async (): Promise<BatchProblem | 'ok'> => {
+    const inspect = async (): Promise<Verdict> => {
       const records = await unpack(packed, sizeBytes)
-      const problem = await checkRecords(waiting, batch, records, () => this.turns.turn(account, 'records'))
+      const isCopy = checkHeader === checkCopiedBatch
+      const limits = isCopy ? undefined : this.times?.limitsOf(waiting.produced.partitionId)
+      const nowMs = this.times?.nowMs() ?? 0
+      const isRefused = (timestamp: number): boolean => limits !== undefined && isBadTime(timestamp, limits, nowMs)
+      const problem = await checkRecords(waiting, batch, records, () => this.turns.turn(account, 'records'), isRefused)
+      // The search doesn't yield to other work, so a huge batch gets no list.
+      if (problem !== 'ok' && batch.recordCount <= recordsPerTurn) {
+        const indexes = findBadRecords(batch, { code: codeOf(problem), limits, nowMs }, records)
+        if (indexes.length > 0) waiting.badRecords = indexes
+      }
       if (waiting.unchecked && this.schemas!.passes(waiting.unchecked, batch, account, records))
         waiting.unchecked = undefined
       return problem
     }
     return this.unpackingBudget.run(account, sizeBytes, inspect).catch(() => 'packed')
   }
+}
+
+function codeOf(verdict: Exclude<Verdict, 'ok'>): number {
+  return verdict === 'timestamp' ? errorTable.INVALID_TIMESTAMP.code : refusalCode(verdict)
 }
 
 /** Returns an upper bound on the unpacked size from the codec's headers, or -1 if they are invalid. */
@@ -239,7 +265,8 @@ async function checkRecords(
   batch: RecordBatchView,
   records: Uint8Array,
   turn: () => Promise<void> | undefined,
-): Promise<BatchProblem | 'ok'> {
+  isRefused: (timestamp: number) => boolean,
+): Promise<Verdict> {
   const check = new RecordCheck()
   check.needsKeys = waiting.needsKeys && !isCopied(batch.view, batch.position, batch.sizeBytes)
   check.maxMissing = missingRecordsOf(batch.view, batch.position)
@@ -250,14 +277,19 @@ async function checkRecords(
     const start = check.position
     const problem = check.walk(records, start, records.length, from, Math.min(recordCount, from + recordsPerTurn))
     if (problem !== 'ok') {
-      waiting.record = check.index
+      waiting.detail = check.index
       return problem
     }
     waiting.produced.sampled?.scan(records, start, check.position)
   }
   if (check.position !== records.length) return 'records'
   const maxTimestamp = baseTimestamp + check.largestDelta
-  if (!Number.isSafeInteger(maxTimestamp) || !Number.isSafeInteger(baseTimestamp + check.minDelta)) return 'number'
+  const minTimestamp = baseTimestamp + check.minDelta
+  if (!Number.isSafeInteger(maxTimestamp) || !Number.isSafeInteger(minTimestamp)) return 'number'
+  if (isRefused(maxTimestamp) || isRefused(minTimestamp)) {
+    waiting.detail = isRefused(maxTimestamp) ? maxTimestamp : minTimestamp
+    return 'timestamp'
+  }
   if (maxTimestamp !== batch.maxTimestamp) correctMaxTimestamp(batch.bytes, batch.view, batch.position, maxTimestamp)
   return 'ok'
 }

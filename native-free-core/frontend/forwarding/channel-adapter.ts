@@ -20,7 +20,7 @@ import { streamProxyOf } from '../streams/stream-proxy.js'
 import type { Channel } from './channel.js'
 import { fetchIn } from './fetch-message.js'
 import { groupChangedMessage, partsOf } from './group-messages.js'
-import { answerOf, malformed, type Message, MessageType, type OnAnswer } from './message.js'
+import { answerOf, malformed, type Message, MessageType, type OnAnswer, produceAnswer } from './message.js'
 import { queryLocalShard } from './forwarded-queries.js'
 import { queryLocalKeys } from './routed-keys.js'
 import { Grant } from '#core/coordinators/common/grant.js'
@@ -103,8 +103,7 @@ export class ChannelAdapter {
   }
 
   private newSender(account: Account): RemoteSender {
-    const produced = ({ token, code, baseOffset, logStartOffset }: ProduceOutcome): void =>
-      this.answer(sender, token, answerOf(code, baseOffset, logStartOffset))
+    const produced = (outcome: ProduceOutcome): void => this.answer(sender, outcome.token, produceAnswer(outcome))
     const sender: RemoteSender = { account, principal: nobody, produced }
     return sender
   }

@@ -9,6 +9,7 @@
  */
 import { copyBytes } from '#core/base/bytes/copy-bytes.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import type { ProduceOutcome } from '../shards/produce-target.js'
 
 export const MessageType = {
   /** The sender is ready to serve requests. `first` is 1 if this answers the other side's hello. */
@@ -16,7 +17,7 @@ export const MessageType = {
   /** `first` is how many more bytes of packets the sender has consumed. */
   taken: 2,
   answer: 3,
-  /** `first` is acks and `bytes` is the batch. The answer has the base offset and the log start offset. */
+  /** `first` is acks and `bytes` is the batch. See `produceAnswer`. */
   produce: 4,
   /** `first` is a RequestType and `bytes` is the shard's request frame. The answer is its reply frame. */
   question: 5,
@@ -55,6 +56,21 @@ export function messageOf(type: number, subject = 0, first = -1, second = -1, by
 
 export function answerOf(code: number, first = -1, second = -1, bytes = noBytes): Message {
   return messageOf(MessageType.answer, code, first, second, bytes)
+}
+
+/** It has the base offset and the log start offset. After a refusal, its bytes are the bad records' indexes, as u32. */
+export function produceAnswer({ code, baseOffset, logStartOffset, badRecords }: ProduceOutcome): Message {
+  if (badRecords === undefined) return answerOf(code, baseOffset, logStartOffset)
+  const bytes = new Uint8Array(badRecords.length * 4)
+  const view = viewOf(bytes)
+  badRecords.forEach((index, place) => view.setUint32(place * 4, index, true))
+  return answerOf(code, baseOffset, logStartOffset, bytes)
+}
+
+export function badRecordsIn({ bytes }: Message): number[] | undefined {
+  if (bytes.length === 0) return undefined
+  const view = viewOf(bytes)
+  return Array.from({ length: bytes.length >> 2 }, (_, place) => view.getUint32(place * 4, true))
 }
 
 export function viewOf(bytes: Uint8Array): DataView {

@@ -6,7 +6,15 @@ import type { Router } from '../shards/router.js'
 import type { ProducedBatch, ProduceOutcome, ProduceOwner } from '../shards/produce-target.js'
 import type { Channel } from './channel.js'
 import type { RoutedRequest } from './dispatcher.js'
-import { answerOf, type Message, messageOf, MessageType, type OnAnswer } from './message.js'
+import {
+  answerOf,
+  badRecordsIn,
+  type Message,
+  messageOf,
+  MessageType,
+  type OnAnswer,
+  produceAnswer,
+} from './message.js'
 
 const noBytes = new Uint8Array(0)
 
@@ -39,17 +47,18 @@ export class RoutedProduce implements RoutedRequest {
     onAnswer(answerOf(0))
   }
 
-  finish({ subject: code, first: baseOffset, second: logStartOffset }: Message): void {
+  finish(answer: Message): void {
+    const { subject: code, first: baseOffset, second: logStartOffset } = answer
     const { token, partitionId, acks, length: batchBytes, startedMs } = this.batch
     if (acks === 0) return
     if (code === 0) this.router.fetches.knownEnds.saw(partitionId, baseOffset + 1)
-    this.sender.produced({ token, code, baseOffset, logStartOffset, partitionId, batchBytes, startedMs })
+    const badRecords = code === 0 ? undefined : badRecordsIn(answer)
+    this.sender.produced({ token, code, baseOffset, logStartOffset, badRecords, partitionId, batchBytes, startedMs })
   }
 
   private runHere(onAnswer: OnAnswer): void {
     const { router, batch } = this
-    const produced = ({ code, baseOffset, logStartOffset }: ProduceOutcome): void =>
-      onAnswer(answerOf(code, baseOffset, logStartOffset))
+    const produced = (outcome: ProduceOutcome): void => onAnswer(produceAnswer(outcome))
     // If the ring is full, the batch waits in its owner's queue, so that the owner's next batch can't overtake it.
     const code = router.shardFor(batch.partitionId).proxy.produce({ produced }, batch, this.sender)
     batch.bytes = noBytes

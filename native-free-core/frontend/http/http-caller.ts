@@ -92,8 +92,8 @@ export abstract class HttpCaller implements Caller {
       const { loop, router } = this.services.context
       const token = ++this.lastId
       this.produces ??= new Map()
-      this.produces.set(token, ({ code, baseOffset, error }) =>
-        code === 0 ? resolve(baseOffset) : reject(error ?? this.services.refusalOf(code, partitionId, baseOffset)),
+      this.produces.set(token, (outcome) =>
+        outcome.code === 0 ? resolve(outcome.baseOffset) : reject(this.services.errorIn(outcome)),
       )
       const batch = { token, partitionId, acks: -1, bytes, start: 0, length: bytes.length, startedMs: loop.nowMs() }
       const refusal = produce.append(this.services, this, batch)

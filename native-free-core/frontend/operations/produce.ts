@@ -4,13 +4,12 @@
  */
 import { errorTable } from '#core/base/errors/error-table.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
-import { BatchLayout, batchHeaderBytes } from '#core/storage/log/record-batch.js'
 import { isTransactional } from '../transactions/transactional-writes.js'
 import type { Caller } from '../requests/caller.js'
 import type { FrontEndServices } from '../requests/front-end-services.js'
 import { oneOf, optional, partition, topic } from '../requests/json-rules.js'
 import { nameOf } from '../requests/operation-texts.js'
-import type { ProducedBatch } from '../shards/produce-target.js'
+import { type ProducedBatch, recordsIn } from '../shards/produce-target.js'
 
 /** In a body: partition id u32, acks i16, length u32, then the batch. */
 const headBytes = 10
@@ -104,14 +103,6 @@ function confirmAndSend(services: FrontEndServices, caller: Caller, produced: Pr
     send: (one: ProducedBatch) => send(services, caller, one),
   }
   return services.transactionalWrites.produce(writer, produced)
-}
-
-/** Returns the count from the batch's header, which the shard has not checked yet. */
-export function recordsIn({ bytes, start, length }: Pick<ProducedBatch, 'bytes' | 'start' | 'length'>): number {
-  if (length < batchHeaderBytes) return 0
-  const at = start + BatchLayout.recordCountAt
-  const count = (bytes[at]! << 24) | (bytes[at + 1]! << 16) | (bytes[at + 2]! << 8) | bytes[at + 3]!
-  return Math.max(0, count)
 }
 
 function malformed(what: string): StreamBusError {

@@ -5,10 +5,13 @@
 import type { BrokerConfig } from '#core/base/config/broker-config.js'
 import { type ErrorName, errorNameOf, errorTable } from '#core/base/errors/error-table.js'
 import { isCompacted } from '#core/base/config/topic-config.js'
+import { BatchRefusalError } from '#core/base/errors/batch-refusal-error.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { KeyIndex, type KeyTarget } from '../keys/key-index.js'
 import { errorCodeIn, problemIn, refusalDetail } from '#core/storage/log/batch-refusal.js'
 import { batchError } from '#core/storage/log/record-batch.js'
+import type { ProduceOutcome } from '../shards/produce-target.js'
+import { refusedRecordsOf, timeLimitsOf } from './record-refusals.js'
 import type { PartitionImage, TopicImage } from '#core/cluster/metadata/metadata-image.js'
 import { TransactionProxy } from '../transactions/transaction-proxy.js'
 import { TransactionalWrites } from '../transactions/transactional-writes.js'
@@ -121,6 +124,13 @@ export class BaseServices<Context extends BaseOperationContext = BaseOperationCo
     const thread = { turns: router.turns, nowMs: loop.nowMs }
     this.packed = new PackedBatches(thread, router.waitingBudget, () => router.flushShards(), codecs, needsKeys)
     this.packed.tracer = router.tracer
+    this.packed.times = {
+      nowMs: () => loop.timeMs(),
+      limitsOf(id) {
+        const topic = context.cluster.image().partitionById(id)?.topic
+        return topic && timeLimitsOf(topic)
+      },
+    }
     this.packed.schemas = this.schemaChecks = new SchemaChecks(context)
   }
 
@@ -152,12 +162,23 @@ export class BaseServices<Context extends BaseOperationContext = BaseOperationCo
   }
 
   /** Returns the error for a batch that a shard refused. `detail` is the number that came with its answer, or -1. */
-  refusalOf(answer: number, partitionId: number, detail: number): StreamBusError {
+  refusalOf(answer: number, partitionId: number, detail: number, badRecords?: readonly number[]): StreamBusError {
     const code = errorCodeIn(answer)
     const problem = problemIn(answer)
-    return problem === undefined
-      ? this.errorOf(code, partitionId, refusalDetail(code, detail))
-      : batchError(problem, `${this.placeName(partitionId)}: the batch`, detail)
+    const error =
+      problem === undefined
+        ? this.errorOf(code, partitionId, refusalDetail(code, detail))
+        : batchError(problem, `${this.placeName(partitionId)}: the batch`, detail)
+    const { name, message } = error
+    if (answer === errorTable.OUT_OF_ORDER_SEQUENCE_NUMBER.code) return new BatchRefusalError(name, message, [], detail)
+    const topic = this.context.cluster.image().partitionById(partitionId)?.topic
+    const records = refusedRecordsOf(topic, answer, detail, badRecords)
+    return records.length === 0 ? error : new BatchRefusalError(name, message, records)
+  }
+
+  /** Returns the error for an outcome that is a refusal. */
+  errorIn({ error, code, partitionId, baseOffset, badRecords }: ProduceOutcome): StreamBusError {
+    return error ?? this.refusalOf(code, partitionId, baseOffset, badRecords)
   }
 
   throttled(key: string, limit: number): StreamBusError {

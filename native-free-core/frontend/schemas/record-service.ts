@@ -4,6 +4,7 @@
  */
 import { schemaLimits } from '#core/base/config/schema-limits.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { RecordBatchView } from '#core/storage/log/record-batch.js'
 import type { SchemaKey } from '#core/wire/schemas/framing.js'
 import type { SchemaRow } from '#core/wire/schemas/registry-rows.js'
 import type { Account } from '../fair/account.js'
@@ -60,10 +61,15 @@ export class RecordService {
     const before = log.nextOffset
     let { bad, keys } = await attempt()
     // The latest version may have just changed through another broker.
-    if (bad?.key === plainKey && (await log.catchUp()) && log.nextOffset !== before) ({ bad, keys } = await attempt())
-    return bad === undefined
-      ? { keys: keys.filter((key) => find(log.state, 'value', key)) }
-      : { keys: [], bad: { index: bad.index, message: this.explain(subject, bad) } }
+    const isAnyPlain = bad.some(({ key }) => key === plainKey)
+    if (isAnyPlain && (await log.catchUp()) && log.nextOffset !== before) ({ bad, keys } = await attempt())
+    const [first] = bad
+    if (first === undefined) return { keys: keys.filter((key) => find(log.state, 'value', key)) }
+    const records = bad.map((one) => ({ index: one.index, message: this.explain('the record', subject, one) }))
+    if (new RecordBatchView(batch).recordCount === 1)
+      return { keys: [], bad: { message: records[0]!.message, records } }
+    const message = this.explain(`record ${first.index} of the batch (counted from 0)`, subject, first)
+    return { keys: [], bad: { message, records } }
   }
 
   /** Returns the first few batches from the offset on. A reader sees only schemas of subjects that it may describe. */
@@ -111,14 +117,13 @@ export class RecordService {
     )
   }
 
-  private explain(subject: string, { index, key, problem }: BadRecord): string {
+  private explain(record: string, subject: string, { key, problem }: BadRecord): string {
     const latest = this.registry.log.state.liveVersions(subject).at(-1)
-    const record = `record ${index} of the batch (counted from 0)`
     if (latest === undefined) return `${record} must fit the subject ${subject}, which has no schema; register one`
     const schema = key === plainKey ? `version ${latest.version}` : `schema ${key}`
     if (problem !== undefined) return `${record} doesn't fit ${schema} of ${subject}: ${problem}`
     if (key !== plainKey) return `${record} names schema ${key}, which isn't a version of ${subject}`
-    return `${record} names no schema; write it with a serializer or codec for ${subject}`
+    return `${record} names no schema; write it with a serializer or codec for ${subject}, or with produce --encode`
   }
 }
 

@@ -5,6 +5,7 @@
  */
 import { schemaLimits } from '#core/base/config/schema-limits.js'
 import { isMigrating } from '#core/base/config/topic-config.js'
+import { BatchRefusalError } from '#core/base/errors/batch-refusal-error.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { TopicImage } from '#core/cluster/metadata/metadata-image.js'
 import { type RecordBatchView, RecordReader } from '#core/storage/log/record-batch.js'
@@ -14,12 +15,6 @@ import type { BaseOperationContext } from '../requests/front-end-services.js'
 import { RecordSchema } from './record-schema.js'
 import { addTo } from '../shards/add-to.js'
 import { mayWait } from '../shards/waiting-budget.js'
-
-export interface SchemaRefusal {
-  readonly error: StreamBusError
-  /** The record that doesn't fit, or -1. */
-  readonly index: number
-}
 
 interface PassedKeys {
   readonly keys: readonly SchemaKey[]
@@ -102,22 +97,22 @@ export class SchemaChecks {
       caller,
       turn.then(() => hold(-copy.length)),
     )
-    return turn.then(([refusal]) => (refusal === undefined ? send(copy) : Promise.reject(refusal.error)))
+    return turn.then(([refusal]) => (refusal === undefined ? send(copy) : Promise.reject(refusal)))
   }
 
   /** Never rejects. A batch that could not be checked gets an error that every client retries. */
-  async refusalOf(topic: TopicImage, batch: Uint8Array, account: Account): Promise<SchemaRefusal | undefined> {
+  async refusalOf(topic: TopicImage, batch: Uint8Array, account: Account): Promise<StreamBusError | undefined> {
     const untilMs = this.context.loop.nowMs() + schemaLimits.staleMs
     const checksValues = topic.configs['schema.validation'] === 'value'
     try {
       const { keys, bad } = await this.context.checkSchemas(account, { topic: topic.name, checksValues, batch })
-      if (bad !== undefined) return { index: bad.index, error: new StreamBusError('INVALID_RECORD', bad.message) }
+      if (bad !== undefined) return new BatchRefusalError('INVALID_RECORD', bad.message, bad.records)
       this.passed.set(topic, { keys, untilMs })
       return undefined
     } catch (thrown) {
       const { name, message } = StreamBusError.from(thrown)
       const what = `the batch could not be checked against the schemas of ${topic.name}: ${message}`
-      return { index: -1, error: new StreamBusError(name === 'INVALID_RECORD' ? name : 'NOT_ENOUGH_REPLICAS', what) }
+      return new StreamBusError(name === 'INVALID_RECORD' ? name : 'NOT_ENOUGH_REPLICAS', what)
     }
   }
 }

@@ -2,6 +2,7 @@
  * A produced batch, where it goes, and the answer that its owner gets.
  * Runs on: front-end threads. Touches: nothing.
  */
+import { BatchLayout, batchHeaderBytes } from '#core/storage/log/record-batch.js'
 import type { SampledRecords } from '../tracing/sampled-records.js'
 import type { Sender } from './sender.js'
 import type { StreamBusError } from '#core/base/errors/streambus-error.js'
@@ -21,6 +22,14 @@ export interface ProducedBatch {
   sampled?: SampledRecords | undefined
 }
 
+/** Returns the count from the batch's header, which the shard has not checked yet. */
+export function recordsIn({ bytes, start, length }: Pick<ProducedBatch, 'bytes' | 'start' | 'length'>): number {
+  if (length < batchHeaderBytes) return 0
+  const at = start + BatchLayout.recordCountAt
+  const count = (bytes[at]! << 24) | (bytes[at + 1]! << 16) | (bytes[at + 2]! << 8) | bytes[at + 3]!
+  return Math.max(0, count)
+}
+
 /**
  * The outcome of a produced batch. One object is reused for all of a shard's answers, so it is valid only during the
  * call.
@@ -31,8 +40,10 @@ export interface ProduceOutcome {
   code: number
   /** After an error, this holds the error's detail number, or -1. */
   baseOffset: number
-  /** Set if the front end has refused the batch for its schemas. `baseOffset` is then the record's index, or -1. */
+  /** Set if the front end has refused the batch for its schemas. */
   error?: StreamBusError | undefined
+  /** After another refusal, the indexes of the records that break the rule, if they are known. */
+  badRecords?: readonly number[] | undefined
   logStartOffset: number
   /** The time that the broker gave the records, or -1 if they keep their producer's. Only a local shard reports it. */
   appendMs?: number

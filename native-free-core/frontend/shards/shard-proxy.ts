@@ -11,6 +11,7 @@
 import { type Block, BlockPool, snugSizeFor } from '#core/base/bytes/block-pool.js'
 import { copyBytes } from '#core/base/bytes/copy-bytes.js'
 import { assert } from '#core/base/errors/assert.js'
+import { readRefusal, refusalBytesFor } from '#core/threads/mailbox/refusal-bitmap.js'
 import { errorTable } from '#core/base/errors/error-table.js'
 import {
   errorCodeAt,
@@ -30,7 +31,7 @@ import { type Account, brokerAccount } from '../fair/account.js'
 import { type LaneItem, OrderedGate } from './ordered-gate.js'
 import { estimateMsOf, isAppend, type Passage, RingWindow, windowMs } from './ring-window.js'
 import { brokerSender, payerOf, type Sender } from './sender.js'
-import type { ProducedBatch, ProduceOutcome, ProduceOwner } from './produce-target.js'
+import { type ProducedBatch, type ProduceOutcome, type ProduceOwner, recordsIn } from './produce-target.js'
 import { mayWait, type WaitingBudget, waitingOverheadBytes } from './waiting-budget.js'
 import type { OpenSpans, StoreTracer } from '../tracing/store-tracer.js'
 
@@ -67,7 +68,7 @@ interface WaitingRequest extends LaneItem {
 
 const throttled = errorTable.THROTTLING_QUOTA_EXCEEDED.code
 const tooLarge = errorTable.MESSAGE_TOO_LARGE.code
-const produceReserve = ringFrameBytes(ProduceReply.sizeBytes)
+const onlyRecord = [0]
 /** Requests without an answer carry this id. */
 const noSlot = 0xffff_ffff
 const headBytes = 8
@@ -193,7 +194,7 @@ export class ShardProxy {
     const { acks, length, startedMs } = batch
     const bodyBytes = ProduceRequest.batchAt + length
     if (bodyBytes > this.largestBody) return tooLarge
-    const reserve = acks === 0 ? 0 : produceReserve
+    const reserve = acks === 0 ? 0 : ringFrameBytes(ProduceReply.sizeBytes + refusalBytesFor(recordsIn(batch)))
     const at = this.claim(sender, RequestType.produce, bodyBytes, reserve)
     if (at < 0 && !this.hasBudget(sender, RequestType.produce, bodyBytes)) return throttled
     const slot =
@@ -425,10 +426,19 @@ export class ShardProxy {
     outcome.baseOffset = view.getFloat64(at + ProduceReply.baseOffsetAt, true)
     outcome.logStartOffset = view.getFloat64(at + ProduceReply.logStartOffsetAt, true)
     outcome.appendMs = view.getFloat64(at + ProduceReply.appendMsAt, true)
+    outcome.badRecords = outcome.code === 0 ? undefined : this.badRecordsAt(at, slot)
     outcome.partitionId = this.partitionIds[slot]!
     outcome.batchBytes = this.sizes[slot]!
     outcome.startedMs = startedMs
     owner.produced(outcome)
+  }
+
+  private badRecordsAt(at: number, slot: number): readonly number[] | undefined {
+    const { view, bodyBytes } = this.replies
+    const { sizeBytes } = ProduceReply
+    if (bodyBytes > sizeBytes) return readRefusal(view, at + sizeBytes, bodyBytes - sizeBytes)
+    // Only a batch of one record has no space reserved for the list.
+    return this.reserves[slot] === ringFrameBytes(sizeBytes) ? onlyRecord : undefined
   }
 }
 

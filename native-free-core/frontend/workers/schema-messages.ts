@@ -2,6 +2,7 @@
  * What main asks of the schemas worker. The worker knows no subjects or rights, and keeps only a cache.
  * Runs on: main, the schemas worker. Touches: types only.
  */
+import type { RefusedRecord } from '#core/base/errors/batch-refusal-error.js'
 import type { SchemaKey } from '#core/wire/schemas/framing.js'
 import type { ParsedSchema, SchemaText, SchemaType } from '#core/wire/schemas/registry-rows.js'
 
@@ -22,7 +23,8 @@ export interface BatchCheck {
 export interface CheckedBatch {
   /** Some of the schemas that the topic allows. */
   readonly keys: readonly SchemaKey[]
-  readonly bad?: { readonly index: number; readonly message: string }
+  /** `message` is for the batch, and names the first of the records. */
+  readonly bad?: { readonly message: string; readonly records: readonly RefusedRecord[] }
 }
 
 export type Side = 'key' | 'value'
@@ -58,7 +60,7 @@ export interface SchemaTasks {
   compare(task: { reader: SchemaBundle; writer: SchemaBundle; isLenient: boolean }): string[]
   /** Returns the lines of both, each behind "+", "-" or a space. */
   difference(task: Record<'older' | 'newer', { readonly type: SchemaType; readonly text: string }>): string[]
-  check(task: RecordsTask & { checksValues: boolean }): NeededSchemas | { readonly bad: BadRecord | undefined }
+  check(task: RecordsTask & { checksValues: boolean }): NeededSchemas | { readonly bad: readonly BadRecord[] }
   /** Returns a batch for each of the first few. The last one may end early. */
   decode(task: RecordsTask & { fromOffset: number }): NeededSchemas | { readonly decoded: Uint8Array }
 }

@@ -74,7 +74,8 @@ export const ProduceIfRequest = { holdMsAt: 8, lengthAt: 12, sinceOffsetAt: 16, 
 /**
  * Produce reply: base offset, log start offset and, for a timed request, when its commit ended. A refusal has an error
  * code from log/batch-refusal.ts, and its base offset is a number that belongs to the error, or -1. The append time is
- * -1 unless the topic has LogAppendTime. For a duplicate, the time of the commit is -1.
+ * -1 unless the topic has LogAppendTime. For a duplicate, the time of the commit is -1. A refusal may
+ * go on with the bad records: see refusal-bitmap.ts.
  */
 export const ProduceReply = {
   baseOffsetAt: 8,

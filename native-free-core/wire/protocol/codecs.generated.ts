@@ -32,6 +32,47 @@ export function readErrorBody(reader: ByteReader): ErrorBody {
   }
 }
 
+/** Struct RecordError. */
+export interface RecordError {
+  /** The record's place in its batch, counted from 0. */
+  readonly index: number
+  /** What is wrong with this record. */
+  readonly message: string
+}
+
+export function writeRecordError(writer: ByteWriter, value: RecordError): void {
+  writer.u32(value.index)
+  writer.string(value.message)
+}
+
+export function readRecordError(reader: ByteReader): RecordError {
+  return {
+    index: reader.u32(),
+    message: reader.string(),
+  }
+}
+
+/** Struct ProduceRefusal. */
+export interface ProduceRefusal {
+  /** With OUT_OF_ORDER_SEQUENCE_NUMBER, the sequence that the partition expects. Otherwise -1. */
+  readonly nextSequence: number
+  /** The records that caused the refusal, in ascending order. */
+  readonly records: readonly RecordError[]
+}
+
+export function writeProduceRefusal(writer: ByteWriter, value: ProduceRefusal): void {
+  writer.i32(value.nextSequence)
+  writer.count(value.records.length)
+  for (const item of value.records) writeRecordError(writer, item)
+}
+
+export function readProduceRefusal(reader: ByteReader): ProduceRefusal {
+  return {
+    nextSequence: reader.i32(),
+    records: readArray(reader, () => readRecordError(reader)),
+  }
+}
+
 /** Struct ConfigEntry. */
 export interface ConfigEntry {
   /** The configuration key. */
@@ -1435,7 +1476,7 @@ export function readInitProducerIdResponse(reader: ByteReader): InitProducerIdRe
   }
 }
 
-/** Appends one record batch to one partition. With acks 0 there is no answer, not even an error. */
+/** Appends one record batch to one partition. With acks 0 there is no answer, not even an error. From protocol version 4 on, a ProduceRefusal may follow the ErrorBody. */
 export interface ProduceRequest {
   /** The partition's id from Metadata. It is never reused in a cluster. */
   readonly partitionId: number

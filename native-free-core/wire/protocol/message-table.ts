@@ -124,6 +124,15 @@ export const structRows: Readonly<Record<string, readonly FieldRow[]>> = {
     field('code', 'i16', 'The error\'s code.'),
     field('message', 'string', 'What is wrong, with the value.'),
   ],
+  RecordError: [
+    field('index', 'u32', 'The record\'s place in its batch, counted from 0.'),
+    field('message', 'string', 'What is wrong with this record.'),
+  ],
+  ProduceRefusal: [
+    field('nextSequence', 'i32', 'With OUT_OF_ORDER_SEQUENCE_NUMBER, the sequence that the partition expects. '
+      + 'Otherwise -1.'),
+    field('records', 'RecordError[]', 'The records that caused the refusal, in ascending order.'),
+  ],
   ConfigEntry: [
     field('name', 'string', 'The configuration key.'),
     field('value', 'string', 'The value as text.'),
@@ -484,7 +493,8 @@ export const messageRows: Readonly<Record<string, MessageRow>> = {
   },
   Produce: {
     api: 9, kind: 'request', since: 1, operation: 'write', resource: 'topic',
-    about: 'Appends one record batch to one partition. With acks 0 there is no answer, not even an error.',
+    about: 'Appends one record batch to one partition. With acks 0 there is no answer, not even an error. '
+      + 'From protocol version 4 on, a ProduceRefusal may follow the ErrorBody.',
     fields: [
       partition,
       field('acks', 'i16', '0: no answer. 1: answer when the leader has stored the batch. -1: when all in-sync '

@@ -3,7 +3,10 @@
  * the table.
  * Runs on: every thread, and browsers. Touches: nothing.
  */
-export const protocolVersion = 3
+export const protocolVersion = 4
+
+/** From this version on, the error of a Produce goes on with a ProduceRefusal. */
+export const refusalProtocolVersion = 4
 
 /** From this version on, a broker in a cluster pushes Leaders, and sends the errors that only clusters have. */
 export const clusterProtocolVersion = 3

@@ -130,6 +130,10 @@ impl Error {
         Self::new(Code::Aborted, &problem.name, problem.message, &problem.remedy)
     }
 
+    pub(crate) fn from_refusal(problem: proto::Problem) -> Self {
+        Self::new(Code::InvalidArgument, &problem.name, problem.message, &problem.remedy)
+    }
+
     pub(crate) fn from_status(status: Status) -> Self {
         let trailer = |name| Some(percent_decode(status.metadata().get(name)?.as_bytes()).decode_utf8_lossy());
         let code = status.code();

@@ -9,6 +9,7 @@ import { copyOfBytes } from '#core/base/bytes/copy-bytes.js'
 import { writeInt64 } from '#core/base/bytes/int64.js'
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import { errorTable } from '#core/base/errors/error-table.js'
+import { BatchRefusalError } from '#core/base/errors/batch-refusal-error.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { Block } from '#core/base/bytes/block-pool.js'
 import { kindOf } from '#core/frontend/figures/front-end-metrics.js'
@@ -21,7 +22,7 @@ import type { ProduceOutcome } from '#core/frontend/shards/produce-target.js'
 import type { Subscription } from '#core/frontend/reads/subscriptions.js'
 import * as codecs from '#core/wire/protocol/codecs.generated.js'
 import { FrameWriter, MessageFlag, messageHeaderBytes, writeMessageHead } from '#core/wire/protocol/frame.js'
-import { clusterProtocolVersion } from '#core/wire/protocol/protocol-version.js'
+import { clusterProtocolVersion, refusalProtocolVersion } from '#core/wire/protocol/protocol-version.js'
 import { tokenMissing } from './session-errors.js'
 import { Session } from './session.js'
 
@@ -49,6 +50,7 @@ export class BinarySession extends Session {
   readonly isJson = false
   isGreeted = false
   private knowsClusters = false
+  private readsRefusals = false
   private out = new FrameWriter(512)
 
   override leadingProduceBytes(frame: Uint8Array): number {
@@ -152,15 +154,18 @@ export class BinarySession extends Session {
   }
 
   protected answerProduce(outcome: ProduceOutcome): void {
-    const { token, code, baseOffset, logStartOffset, partitionId, startedMs } = outcome
+    const { token, code, baseOffset, logStartOffset, startedMs } = outcome
     if (code === 0) {
       const body = this.out.begin(produceApi, MessageFlag.response, token)
       body.i64(baseOffset)
       body.i64(logStartOffset)
       this.out.end()
     } else {
-      const error = outcome.error ?? this.services.refusalOf(code, partitionId, baseOffset)
-      this.out.error(produceApi, token, this.errorBodyOf(error))
+      const error = this.services.errorIn(outcome)
+      const body = this.out.begin(produceApi, MessageFlag.response | MessageFlag.error, token)
+      codecs.writeErrorBody(body, this.errorBodyOf(error))
+      if (this.readsRefusals && error instanceof BatchRefusalError) codecs.writeProduceRefusal(body, error)
+      this.out.end()
     }
     this.context.metrics.answered(produceKind, performance.now() - startedMs, code !== 0)
     this.context.router.flushLater(this)
@@ -210,6 +215,7 @@ export class BinarySession extends Session {
   private greeted({ protocolVersion }: codecs.HelloResponse): void {
     this.isGreeted = true
     this.knowsClusters = protocolVersion >= clusterProtocolVersion
+    this.readsRefusals = protocolVersion >= refusalProtocolVersion
   }
 
   private watchLeaders(): void {

@@ -217,12 +217,12 @@ export class JsonSession extends Session {
     return partitions[this.nextPartition++ % partitions.length]!
   }
 
-  protected answerProduce({ token, code, baseOffset, partitionId, startedMs, error }: ProduceOutcome): void {
+  protected answerProduce(outcome: ProduceOutcome): void {
+    const { token, code, baseOffset, startedMs } = outcome
     const produced = this.produces.take(token)
     if (produced === undefined) return
     const { id, topic, partition } = produced
-    if (code !== 0)
-      return this.refuse(id, 'produce', error ?? this.services.refusalOf(code, partitionId, baseOffset), startedMs)
+    if (code !== 0) return this.refuse(id, 'produce', this.services.errorIn(outcome), startedMs)
     this.reply(id, { topic, partition, offset: baseOffset })
     this.count('produce', startedMs, false)
   }

@@ -2,13 +2,13 @@
  * Produce, and the ids of idempotent producers.
  * Runs on: Kafka worker. Touches: the shards' rings.
  */
+import { BatchRefusalError } from '#core/base/errors/batch-refusal-error.js'
 import { errorNameOf, errorTable } from '#core/base/errors/error-table.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { kafkaErrorOf, wholeBatch, type Write } from '#core/frontend/admission/write-rules.js'
 import { rowOf } from '#core/frontend/auth/authorize.js'
 import { isFarTooLarge } from '#core/frontend/requests/batch-size.js'
-import { recordsIn } from '#core/frontend/operations/produce.js'
-import type { ProduceOutcome } from '#core/frontend/shards/produce-target.js'
+import { type ProduceOutcome, recordsIn } from '#core/frontend/shards/produce-target.js'
 import { noBytes } from '#core/wire/kafka/kafka-wire.js'
 import * as kafka from '#core/wire/kafka/messages.generated.js'
 import { errorCodeIn } from '#core/storage/log/batch-refusal.js'
@@ -107,9 +107,10 @@ class Production {
       answer.logStartOffset = outcome.logStartOffset
       answer.logAppendTimeMs = outcome.appendMs ?? -1
       if (outcome.code === errorTable.NOT_LEADER_OR_FOLLOWER.code) this.caller.notLeaderOf(partition.partitionId)
-      if (outcome.error !== undefined && outcome.baseOffset >= 0)
-        answer.recordErrors = [{ batchIndex: outcome.baseOffset, batchIndexErrorMessage: outcome.error.message }]
-      if (outcome.code !== 0) this.refuse(answer, this.refusalOf(outcome), errorCodeIn(outcome.code))
+      if (outcome.code !== 0) {
+        this.refuse(answer, this.refusalOf(outcome), errorCodeIn(outcome.code))
+        this.nameRecords(answer, outcome)
+      }
       this.settleOne()
     }
     this.caller.traffic.writtenRecords += recordsIn({ bytes: batch, start: 0, length: batch.length })
@@ -132,12 +133,25 @@ class Production {
   }
 
   private refusalOf(outcome: ProduceOutcome): Refusal {
-    const { code, partitionId, baseOffset, error } = outcome
-    const explain = (): string => (error ?? this.broker.services.refusalOf(code, partitionId, baseOffset)).message
+    const { code } = outcome
+    const explain = (): string => this.broker.services.errorIn(outcome).message
     // Clients treat that code as success, but a producer that began mid-sequence may never have stored the batch.
     if (code === errorTable.DUPLICATE_SEQUENCE_NUMBER.code)
       return { code: errorTable.OUT_OF_ORDER_SEQUENCE_NUMBER.code, explain }
     return { code: codeInProduce(errorCodeIn(code), this.version), explain }
+  }
+
+  /** As in Kafka, clients can tell the bad records from the others of their batch (KIP-467). */
+  private nameRecords(answer: Answer, outcome: ProduceOutcome): void {
+    const { INVALID_RECORD, INVALID_TIMESTAMP } = errorTable
+    if (answer.errorCode !== INVALID_RECORD.code && answer.errorCode !== INVALID_TIMESTAMP.code) return
+    const error = this.broker.services.errorIn(outcome)
+    if (!(error instanceof BatchRefusalError)) return
+    const isExplained = this.refused.length <= maxExplained
+    answer.recordErrors = error.records.map(({ index, message }) => ({
+      batchIndex: index,
+      batchIndexErrorMessage: isExplained ? message : null,
+    }))
   }
 
   private refuse(answer: Answer, refusal: Refusal, ownCode = refusal.code): void {

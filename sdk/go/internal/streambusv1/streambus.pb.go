@@ -478,6 +478,7 @@ type ProduceResponse struct {
 	//
 	//	*ProduceResponse_Opened_
 	//	*ProduceResponse_Appended_
+	//	*ProduceResponse_Resend_
 	Kind isProduceResponse_Kind `protobuf_oneof:"kind"`
 	// Merge them into yours, whatever the kind. Only the broker knows what they mean.
 	Marks map[uint32]uint64 `protobuf:"bytes,3,rep,name=marks,proto3" json:"marks,omitempty" protobuf_key:"varint,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
@@ -545,6 +546,15 @@ func (x *ProduceResponse) GetAppended() *ProduceResponse_Appended {
 	return nil
 }
 
+func (x *ProduceResponse) GetResend() *ProduceResponse_Resend {
+	if x != nil {
+		if x, ok := x.Kind.(*ProduceResponse_Resend_); ok {
+			return x.Resend
+		}
+	}
+	return nil
+}
+
 func (x *ProduceResponse) GetMarks() map[uint32]uint64 {
 	if x != nil {
 		return x.Marks
@@ -578,9 +588,15 @@ type ProduceResponse_Appended_ struct {
 	Appended *ProduceResponse_Appended `protobuf:"bytes,2,opt,name=appended,proto3,oneof"`
 }
 
+type ProduceResponse_Resend_ struct {
+	Resend *ProduceResponse_Resend `protobuf:"bytes,6,opt,name=resend,proto3,oneof"`
+}
+
 func (*ProduceResponse_Opened_) isProduceResponse_Kind() {}
 
 func (*ProduceResponse_Appended_) isProduceResponse_Kind() {}
+
+func (*ProduceResponse_Resend_) isProduceResponse_Kind() {}
 
 type Start struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -3682,7 +3698,9 @@ type ProduceRequest_Open struct {
 	// From `Opened` or from TransactionService. Empty: a new producer.
 	Producer string `protobuf:"bytes,2,opt,name=producer,proto3" json:"producer,omitempty"`
 	// All marks that this producer has received for the topic.
-	Marks         map[uint32]uint64 `protobuf:"bytes,3,rep,name=marks,proto3" json:"marks,omitempty" protobuf_key:"varint,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
+	Marks map[uint32]uint64 `protobuf:"bytes,3,rep,name=marks,proto3" json:"marks,omitempty" protobuf_key:"varint,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
+	// You handle `Resend`, so a bad record fails only itself. In a transaction, it still ends the call.
+	CanResend     bool `protobuf:"varint,4,opt,name=can_resend,json=canResend,proto3" json:"can_resend,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3738,6 +3756,13 @@ func (x *ProduceRequest_Open) GetMarks() map[uint32]uint64 {
 	return nil
 }
 
+func (x *ProduceRequest_Open) GetCanResend() bool {
+	if x != nil {
+		return x.CanResend
+	}
+	return false
+}
+
 type ProduceRequest_Append struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Counts up from a random number below 2^31. It also chooses the partition of records without a key.
@@ -3745,8 +3770,10 @@ type ProduceRequest_Append struct {
 	// The latest that you had received when you first sent this append.
 	PartitionCount uint32    `protobuf:"varint,2,opt,name=partition_count,json=partitionCount,proto3" json:"partition_count,omitempty"`
 	Records        []*Record `protobuf:"bytes,3,rep,name=records,proto3" json:"records,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// Those of every `Resend` for this append so far.
+	Skips         []uint32 `protobuf:"varint,4,rep,packed,name=skips,proto3" json:"skips,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ProduceRequest_Append) Reset() {
@@ -3800,6 +3827,13 @@ func (x *ProduceRequest_Append) GetRecords() []*Record {
 	return nil
 }
 
+func (x *ProduceRequest_Append) GetSkips() []uint32 {
+	if x != nil {
+		return x.Skips
+	}
+	return nil
+}
+
 type ProduceResponse_Opened struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Producer      string                 `protobuf:"bytes,1,opt,name=producer,proto3" json:"producer,omitempty"`
@@ -3845,9 +3879,10 @@ func (x *ProduceResponse_Opened) GetProducer() string {
 }
 
 type ProduceResponse_Appended struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Number        uint64                 `protobuf:"varint,1,opt,name=number,proto3" json:"number,omitempty"`
-	Places        *Places                `protobuf:"bytes,2,opt,name=places,proto3" json:"places,omitempty"`
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	Number uint64                 `protobuf:"varint,1,opt,name=number,proto3" json:"number,omitempty"`
+	// A refused record has the offset -1.
+	Places        *Places `protobuf:"bytes,2,opt,name=places,proto3" json:"places,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3896,6 +3931,124 @@ func (x *ProduceResponse_Appended) GetPlaces() *Places {
 	return nil
 }
 
+// Add `skips` to your oldest open append, and send all open appends again, on this call. The broker then leaves the
+// refused records out. Report their errors when the append is answered.
+type ProduceResponse_Resend struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Of the oldest open append.
+	Number   uint64                     `protobuf:"varint,1,opt,name=number,proto3" json:"number,omitempty"`
+	Refusals []*ProduceResponse_Refusal `protobuf:"bytes,2,rep,name=refusals,proto3" json:"refusals,omitempty"`
+	// Only the broker knows what they mean.
+	Skips         []uint32 `protobuf:"varint,3,rep,packed,name=skips,proto3" json:"skips,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ProduceResponse_Resend) Reset() {
+	*x = ProduceResponse_Resend{}
+	mi := &file_streambus_v1_streambus_proto_msgTypes[65]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ProduceResponse_Resend) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ProduceResponse_Resend) ProtoMessage() {}
+
+func (x *ProduceResponse_Resend) ProtoReflect() protoreflect.Message {
+	mi := &file_streambus_v1_streambus_proto_msgTypes[65]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ProduceResponse_Resend.ProtoReflect.Descriptor instead.
+func (*ProduceResponse_Resend) Descriptor() ([]byte, []int) {
+	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{7, 3}
+}
+
+func (x *ProduceResponse_Resend) GetNumber() uint64 {
+	if x != nil {
+		return x.Number
+	}
+	return 0
+}
+
+func (x *ProduceResponse_Resend) GetRefusals() []*ProduceResponse_Refusal {
+	if x != nil {
+		return x.Refusals
+	}
+	return nil
+}
+
+func (x *ProduceResponse_Resend) GetSkips() []uint32 {
+	if x != nil {
+		return x.Skips
+	}
+	return nil
+}
+
+// Its status is INVALID_ARGUMENT.
+type ProduceResponse_Refusal struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The record's index in the append.
+	Index         uint32   `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
+	Problem       *Problem `protobuf:"bytes,2,opt,name=problem,proto3" json:"problem,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ProduceResponse_Refusal) Reset() {
+	*x = ProduceResponse_Refusal{}
+	mi := &file_streambus_v1_streambus_proto_msgTypes[66]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ProduceResponse_Refusal) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ProduceResponse_Refusal) ProtoMessage() {}
+
+func (x *ProduceResponse_Refusal) ProtoReflect() protoreflect.Message {
+	mi := &file_streambus_v1_streambus_proto_msgTypes[66]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ProduceResponse_Refusal.ProtoReflect.Descriptor instead.
+func (*ProduceResponse_Refusal) Descriptor() ([]byte, []int) {
+	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{7, 4}
+}
+
+func (x *ProduceResponse_Refusal) GetIndex() uint32 {
+	if x != nil {
+		return x.Index
+	}
+	return 0
+}
+
+func (x *ProduceResponse_Refusal) GetProblem() *Problem {
+	if x != nil {
+		return x.Problem
+	}
+	return nil
+}
+
 type ConsumeRequest_Join struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Group  string                 `protobuf:"bytes,1,opt,name=group,proto3" json:"group,omitempty"`
@@ -3923,7 +4076,7 @@ type ConsumeRequest_Join struct {
 
 func (x *ConsumeRequest_Join) Reset() {
 	*x = ConsumeRequest_Join{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[68]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3935,7 +4088,7 @@ func (x *ConsumeRequest_Join) String() string {
 func (*ConsumeRequest_Join) ProtoMessage() {}
 
 func (x *ConsumeRequest_Join) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[68]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4042,7 +4195,7 @@ type ConsumeRequest_Retry struct {
 
 func (x *ConsumeRequest_Retry) Reset() {
 	*x = ConsumeRequest_Retry{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[69]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4054,7 +4207,7 @@ func (x *ConsumeRequest_Retry) String() string {
 func (*ConsumeRequest_Retry) ProtoMessage() {}
 
 func (x *ConsumeRequest_Retry) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[69]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4109,7 +4262,7 @@ type ConsumeRequest_Finished struct {
 
 func (x *ConsumeRequest_Finished) Reset() {
 	*x = ConsumeRequest_Finished{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[70]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4121,7 +4274,7 @@ func (x *ConsumeRequest_Finished) String() string {
 func (*ConsumeRequest_Finished) ProtoMessage() {}
 
 func (x *ConsumeRequest_Finished) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[70]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4169,7 +4322,7 @@ type ConsumeRequest_Ack struct {
 
 func (x *ConsumeRequest_Ack) Reset() {
 	*x = ConsumeRequest_Ack{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[71]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4181,7 +4334,7 @@ func (x *ConsumeRequest_Ack) String() string {
 func (*ConsumeRequest_Ack) ProtoMessage() {}
 
 func (x *ConsumeRequest_Ack) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[71]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4225,7 +4378,7 @@ type ConsumeRequest_Nack struct {
 
 func (x *ConsumeRequest_Nack) Reset() {
 	*x = ConsumeRequest_Nack{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[72]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4237,7 +4390,7 @@ func (x *ConsumeRequest_Nack) String() string {
 func (*ConsumeRequest_Nack) ProtoMessage() {}
 
 func (x *ConsumeRequest_Nack) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[72]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4292,7 +4445,7 @@ type ConsumeRequest_Release struct {
 
 func (x *ConsumeRequest_Release) Reset() {
 	*x = ConsumeRequest_Release{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[73]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4304,7 +4457,7 @@ func (x *ConsumeRequest_Release) String() string {
 func (*ConsumeRequest_Release) ProtoMessage() {}
 
 func (x *ConsumeRequest_Release) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[73]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4345,7 +4498,7 @@ type ConsumeRequest_Heartbeat struct {
 
 func (x *ConsumeRequest_Heartbeat) Reset() {
 	*x = ConsumeRequest_Heartbeat{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[74]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4357,7 +4510,7 @@ func (x *ConsumeRequest_Heartbeat) String() string {
 func (*ConsumeRequest_Heartbeat) ProtoMessage() {}
 
 func (x *ConsumeRequest_Heartbeat) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[74]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4393,7 +4546,7 @@ type ConsumeRequest_Enlist struct {
 
 func (x *ConsumeRequest_Enlist) Reset() {
 	*x = ConsumeRequest_Enlist{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[75]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4405,7 +4558,7 @@ func (x *ConsumeRequest_Enlist) String() string {
 func (*ConsumeRequest_Enlist) ProtoMessage() {}
 
 func (x *ConsumeRequest_Enlist) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[75]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4454,7 +4607,7 @@ type ConsumeResponse_Joined struct {
 
 func (x *ConsumeResponse_Joined) Reset() {
 	*x = ConsumeResponse_Joined{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[76]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4466,7 +4619,7 @@ func (x *ConsumeResponse_Joined) String() string {
 func (*ConsumeResponse_Joined) ProtoMessage() {}
 
 func (x *ConsumeResponse_Joined) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[76]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4511,7 +4664,7 @@ type ConsumeResponse_Lease struct {
 
 func (x *ConsumeResponse_Lease) Reset() {
 	*x = ConsumeResponse_Lease{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[77]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4523,7 +4676,7 @@ func (x *ConsumeResponse_Lease) String() string {
 func (*ConsumeResponse_Lease) ProtoMessage() {}
 
 func (x *ConsumeResponse_Lease) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[77]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4591,7 +4744,7 @@ type ConsumeResponse_Revoke struct {
 
 func (x *ConsumeResponse_Revoke) Reset() {
 	*x = ConsumeResponse_Revoke{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[78]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4603,7 +4756,7 @@ func (x *ConsumeResponse_Revoke) String() string {
 func (*ConsumeResponse_Revoke) ProtoMessage() {}
 
 func (x *ConsumeResponse_Revoke) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[78]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4636,7 +4789,7 @@ type ConsumeResponse_Enlisted struct {
 
 func (x *ConsumeResponse_Enlisted) Reset() {
 	*x = ConsumeResponse_Enlisted{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[79]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4648,7 +4801,7 @@ func (x *ConsumeResponse_Enlisted) String() string {
 func (*ConsumeResponse_Enlisted) ProtoMessage() {}
 
 func (x *ConsumeResponse_Enlisted) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[79]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4683,7 +4836,7 @@ type AppendStreamRequest_Writer struct {
 
 func (x *AppendStreamRequest_Writer) Reset() {
 	*x = AppendStreamRequest_Writer{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[80]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4695,7 +4848,7 @@ func (x *AppendStreamRequest_Writer) String() string {
 func (*AppendStreamRequest_Writer) ProtoMessage() {}
 
 func (x *AppendStreamRequest_Writer) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[80]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4743,7 +4896,7 @@ type DescribeTopicResponse_Partition struct {
 
 func (x *DescribeTopicResponse_Partition) Reset() {
 	*x = DescribeTopicResponse_Partition{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[84]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4755,7 +4908,7 @@ func (x *DescribeTopicResponse_Partition) String() string {
 func (*DescribeTopicResponse_Partition) ProtoMessage() {}
 
 func (x *DescribeTopicResponse_Partition) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[84]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4808,7 +4961,7 @@ type DescribeGroupResponse_Lag struct {
 
 func (x *DescribeGroupResponse_Lag) Reset() {
 	*x = DescribeGroupResponse_Lag{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[85]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4820,7 +4973,7 @@ func (x *DescribeGroupResponse_Lag) String() string {
 func (*DescribeGroupResponse_Lag) ProtoMessage() {}
 
 func (x *DescribeGroupResponse_Lag) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[85]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4920,26 +5073,30 @@ const file_streambus_v1_streambus_proto_rawDesc = "" +
 	"\x05topic\x18\x01 \x01(\tR\x05topic\x12.\n" +
 	"\arecords\x18\x02 \x03(\v2\x14.streambus.v1.RecordR\arecords\"<\n" +
 	"\fSendResponse\x12,\n" +
-	"\x06places\x18\x01 \x01(\v2\x14.streambus.v1.PlacesR\x06places\"\xc4\x03\n" +
+	"\x06places\x18\x01 \x01(\v2\x14.streambus.v1.PlacesR\x06places\"\xfa\x03\n" +
 	"\x0eProduceRequest\x127\n" +
 	"\x04open\x18\x01 \x01(\v2!.streambus.v1.ProduceRequest.OpenH\x00R\x04open\x12=\n" +
-	"\x06append\x18\x02 \x01(\v2#.streambus.v1.ProduceRequest.AppendH\x00R\x06append\x1a\xb6\x01\n" +
+	"\x06append\x18\x02 \x01(\v2#.streambus.v1.ProduceRequest.AppendH\x00R\x06append\x1a\xd5\x01\n" +
 	"\x04Open\x12\x14\n" +
 	"\x05topic\x18\x01 \x01(\tR\x05topic\x12\x1a\n" +
 	"\bproducer\x18\x02 \x01(\tR\bproducer\x12B\n" +
-	"\x05marks\x18\x03 \x03(\v2,.streambus.v1.ProduceRequest.Open.MarksEntryR\x05marks\x1a8\n" +
+	"\x05marks\x18\x03 \x03(\v2,.streambus.v1.ProduceRequest.Open.MarksEntryR\x05marks\x12\x1d\n" +
+	"\n" +
+	"can_resend\x18\x04 \x01(\bR\tcanResend\x1a8\n" +
 	"\n" +
 	"MarksEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\rR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\x04R\x05value:\x028\x01\x1ay\n" +
+	"\x05value\x18\x02 \x01(\x04R\x05value:\x028\x01\x1a\x8f\x01\n" +
 	"\x06Append\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12'\n" +
 	"\x0fpartition_count\x18\x02 \x01(\rR\x0epartitionCount\x12.\n" +
-	"\arecords\x18\x03 \x03(\v2\x14.streambus.v1.RecordR\arecordsB\x06\n" +
-	"\x04kind\"\xe4\x03\n" +
+	"\arecords\x18\x03 \x03(\v2\x14.streambus.v1.RecordR\arecords\x12\x14\n" +
+	"\x05skips\x18\x04 \x03(\rR\x05skipsB\x06\n" +
+	"\x04kind\"\xf1\x05\n" +
 	"\x0fProduceResponse\x12>\n" +
 	"\x06opened\x18\x01 \x01(\v2$.streambus.v1.ProduceResponse.OpenedH\x00R\x06opened\x12D\n" +
 	"\bappended\x18\x02 \x01(\v2&.streambus.v1.ProduceResponse.AppendedH\x00R\bappended\x12>\n" +
+	"\x06resend\x18\x06 \x01(\v2$.streambus.v1.ProduceResponse.ResendH\x00R\x06resend\x12>\n" +
 	"\x05marks\x18\x03 \x03(\v2(.streambus.v1.ProduceResponse.MarksEntryR\x05marks\x12'\n" +
 	"\x0fpartition_count\x18\x04 \x01(\rR\x0epartitionCount\x12(\n" +
 	"\x10max_append_bytes\x18\x05 \x01(\rR\x0emaxAppendBytes\x1a8\n" +
@@ -4951,7 +5108,14 @@ const file_streambus_v1_streambus_proto_rawDesc = "" +
 	"\bproducer\x18\x01 \x01(\tR\bproducer\x1aP\n" +
 	"\bAppended\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12,\n" +
-	"\x06places\x18\x02 \x01(\v2\x14.streambus.v1.PlacesR\x06placesB\x06\n" +
+	"\x06places\x18\x02 \x01(\v2\x14.streambus.v1.PlacesR\x06places\x1ay\n" +
+	"\x06Resend\x12\x16\n" +
+	"\x06number\x18\x01 \x01(\x04R\x06number\x12A\n" +
+	"\brefusals\x18\x02 \x03(\v2%.streambus.v1.ProduceResponse.RefusalR\brefusals\x12\x14\n" +
+	"\x05skips\x18\x03 \x03(\rR\x05skips\x1aP\n" +
+	"\aRefusal\x12\x14\n" +
+	"\x05index\x18\x01 \x01(\rR\x05index\x12/\n" +
+	"\aproblem\x18\x02 \x01(\v2\x15.streambus.v1.ProblemR\aproblemB\x06\n" +
 	"\x04kind\"X\n" +
 	"\x05Start\x12\x14\n" +
 	"\x04from\x18\x01 \x01(\tH\x00R\x04from\x121\n" +
@@ -5298,7 +5462,7 @@ func file_streambus_v1_streambus_proto_rawDescGZIP() []byte {
 	return file_streambus_v1_streambus_proto_rawDescData
 }
 
-var file_streambus_v1_streambus_proto_msgTypes = make([]protoimpl.MessageInfo, 86)
+var file_streambus_v1_streambus_proto_msgTypes = make([]protoimpl.MessageInfo, 88)
 var file_streambus_v1_streambus_proto_goTypes = []any{
 	(*Record)(nil),                          // 0: streambus.v1.Record
 	(*Origin)(nil),                          // 1: streambus.v1.Origin
@@ -5365,27 +5529,29 @@ var file_streambus_v1_streambus_proto_goTypes = []any{
 	nil,                                     // 62: streambus.v1.ProduceResponse.MarksEntry
 	(*ProduceResponse_Opened)(nil),          // 63: streambus.v1.ProduceResponse.Opened
 	(*ProduceResponse_Appended)(nil),        // 64: streambus.v1.ProduceResponse.Appended
-	nil,                                     // 65: streambus.v1.Offsets.NextEntry
-	nil,                                     // 66: streambus.v1.SubscribeRequest.EndsEntry
-	nil,                                     // 67: streambus.v1.SubscribeResponse.EndsEntry
-	(*ConsumeRequest_Join)(nil),             // 68: streambus.v1.ConsumeRequest.Join
-	(*ConsumeRequest_Retry)(nil),            // 69: streambus.v1.ConsumeRequest.Retry
-	(*ConsumeRequest_Finished)(nil),         // 70: streambus.v1.ConsumeRequest.Finished
-	(*ConsumeRequest_Ack)(nil),              // 71: streambus.v1.ConsumeRequest.Ack
-	(*ConsumeRequest_Nack)(nil),             // 72: streambus.v1.ConsumeRequest.Nack
-	(*ConsumeRequest_Release)(nil),          // 73: streambus.v1.ConsumeRequest.Release
-	(*ConsumeRequest_Heartbeat)(nil),        // 74: streambus.v1.ConsumeRequest.Heartbeat
-	(*ConsumeRequest_Enlist)(nil),           // 75: streambus.v1.ConsumeRequest.Enlist
-	(*ConsumeResponse_Joined)(nil),          // 76: streambus.v1.ConsumeResponse.Joined
-	(*ConsumeResponse_Lease)(nil),           // 77: streambus.v1.ConsumeResponse.Lease
-	(*ConsumeResponse_Revoke)(nil),          // 78: streambus.v1.ConsumeResponse.Revoke
-	(*ConsumeResponse_Enlisted)(nil),        // 79: streambus.v1.ConsumeResponse.Enlisted
-	(*AppendStreamRequest_Writer)(nil),      // 80: streambus.v1.AppendStreamRequest.Writer
-	nil,                                     // 81: streambus.v1.CreateTopicRequest.ConfigsEntry
-	nil,                                     // 82: streambus.v1.AlterTopicRequest.ConfigsEntry
-	nil,                                     // 83: streambus.v1.DescribeTopicResponse.ConfigsEntry
-	(*DescribeTopicResponse_Partition)(nil), // 84: streambus.v1.DescribeTopicResponse.Partition
-	(*DescribeGroupResponse_Lag)(nil),       // 85: streambus.v1.DescribeGroupResponse.Lag
+	(*ProduceResponse_Resend)(nil),          // 65: streambus.v1.ProduceResponse.Resend
+	(*ProduceResponse_Refusal)(nil),         // 66: streambus.v1.ProduceResponse.Refusal
+	nil,                                     // 67: streambus.v1.Offsets.NextEntry
+	nil,                                     // 68: streambus.v1.SubscribeRequest.EndsEntry
+	nil,                                     // 69: streambus.v1.SubscribeResponse.EndsEntry
+	(*ConsumeRequest_Join)(nil),             // 70: streambus.v1.ConsumeRequest.Join
+	(*ConsumeRequest_Retry)(nil),            // 71: streambus.v1.ConsumeRequest.Retry
+	(*ConsumeRequest_Finished)(nil),         // 72: streambus.v1.ConsumeRequest.Finished
+	(*ConsumeRequest_Ack)(nil),              // 73: streambus.v1.ConsumeRequest.Ack
+	(*ConsumeRequest_Nack)(nil),             // 74: streambus.v1.ConsumeRequest.Nack
+	(*ConsumeRequest_Release)(nil),          // 75: streambus.v1.ConsumeRequest.Release
+	(*ConsumeRequest_Heartbeat)(nil),        // 76: streambus.v1.ConsumeRequest.Heartbeat
+	(*ConsumeRequest_Enlist)(nil),           // 77: streambus.v1.ConsumeRequest.Enlist
+	(*ConsumeResponse_Joined)(nil),          // 78: streambus.v1.ConsumeResponse.Joined
+	(*ConsumeResponse_Lease)(nil),           // 79: streambus.v1.ConsumeResponse.Lease
+	(*ConsumeResponse_Revoke)(nil),          // 80: streambus.v1.ConsumeResponse.Revoke
+	(*ConsumeResponse_Enlisted)(nil),        // 81: streambus.v1.ConsumeResponse.Enlisted
+	(*AppendStreamRequest_Writer)(nil),      // 82: streambus.v1.AppendStreamRequest.Writer
+	nil,                                     // 83: streambus.v1.CreateTopicRequest.ConfigsEntry
+	nil,                                     // 84: streambus.v1.AlterTopicRequest.ConfigsEntry
+	nil,                                     // 85: streambus.v1.DescribeTopicResponse.ConfigsEntry
+	(*DescribeTopicResponse_Partition)(nil), // 86: streambus.v1.DescribeTopicResponse.Partition
+	(*DescribeGroupResponse_Lag)(nil),       // 87: streambus.v1.DescribeGroupResponse.Lag
 }
 var file_streambus_v1_streambus_proto_depIdxs = []int32{
 	2,  // 0: streambus.v1.Record.headers:type_name -> streambus.v1.Header
@@ -5396,107 +5562,110 @@ var file_streambus_v1_streambus_proto_depIdxs = []int32{
 	60, // 5: streambus.v1.ProduceRequest.append:type_name -> streambus.v1.ProduceRequest.Append
 	63, // 6: streambus.v1.ProduceResponse.opened:type_name -> streambus.v1.ProduceResponse.Opened
 	64, // 7: streambus.v1.ProduceResponse.appended:type_name -> streambus.v1.ProduceResponse.Appended
-	62, // 8: streambus.v1.ProduceResponse.marks:type_name -> streambus.v1.ProduceResponse.MarksEntry
-	9,  // 9: streambus.v1.Start.offsets:type_name -> streambus.v1.Offsets
-	65, // 10: streambus.v1.Offsets.next:type_name -> streambus.v1.Offsets.NextEntry
-	8,  // 11: streambus.v1.SubscribeRequest.start:type_name -> streambus.v1.Start
-	66, // 12: streambus.v1.SubscribeRequest.ends:type_name -> streambus.v1.SubscribeRequest.EndsEntry
-	9,  // 13: streambus.v1.SubscribeResponse.started:type_name -> streambus.v1.Offsets
-	12, // 14: streambus.v1.SubscribeResponse.delivery:type_name -> streambus.v1.Delivery
-	67, // 15: streambus.v1.SubscribeResponse.ends:type_name -> streambus.v1.SubscribeResponse.EndsEntry
-	0,  // 16: streambus.v1.Delivery.records:type_name -> streambus.v1.Record
-	68, // 17: streambus.v1.ConsumeRequest.join:type_name -> streambus.v1.ConsumeRequest.Join
-	71, // 18: streambus.v1.ConsumeRequest.ack:type_name -> streambus.v1.ConsumeRequest.Ack
-	72, // 19: streambus.v1.ConsumeRequest.nack:type_name -> streambus.v1.ConsumeRequest.Nack
-	73, // 20: streambus.v1.ConsumeRequest.release:type_name -> streambus.v1.ConsumeRequest.Release
-	74, // 21: streambus.v1.ConsumeRequest.heartbeat:type_name -> streambus.v1.ConsumeRequest.Heartbeat
-	75, // 22: streambus.v1.ConsumeRequest.enlist:type_name -> streambus.v1.ConsumeRequest.Enlist
-	76, // 23: streambus.v1.ConsumeResponse.joined:type_name -> streambus.v1.ConsumeResponse.Joined
-	77, // 24: streambus.v1.ConsumeResponse.lease:type_name -> streambus.v1.ConsumeResponse.Lease
-	12, // 25: streambus.v1.ConsumeResponse.delivery:type_name -> streambus.v1.Delivery
-	78, // 26: streambus.v1.ConsumeResponse.revoke:type_name -> streambus.v1.ConsumeResponse.Revoke
-	79, // 27: streambus.v1.ConsumeResponse.enlisted:type_name -> streambus.v1.ConsumeResponse.Enlisted
-	15, // 28: streambus.v1.ConsumeResponse.warning:type_name -> streambus.v1.Problem
-	0,  // 29: streambus.v1.GetKeyResponse.record:type_name -> streambus.v1.Record
-	0,  // 30: streambus.v1.PutKeyRequest.record:type_name -> streambus.v1.Record
-	0,  // 31: streambus.v1.ListKeysResponse.records:type_name -> streambus.v1.Record
-	28, // 32: streambus.v1.StreamState.lifetime:type_name -> streambus.v1.Lifetime
-	26, // 33: streambus.v1.CreateStreamRequest.name:type_name -> streambus.v1.StreamName
-	28, // 34: streambus.v1.CreateStreamRequest.lifetime:type_name -> streambus.v1.Lifetime
-	27, // 35: streambus.v1.CreateStreamResponse.state:type_name -> streambus.v1.StreamState
-	26, // 36: streambus.v1.AppendStreamRequest.name:type_name -> streambus.v1.StreamName
-	80, // 37: streambus.v1.AppendStreamRequest.writer:type_name -> streambus.v1.AppendStreamRequest.Writer
-	27, // 38: streambus.v1.AppendStreamResponse.state:type_name -> streambus.v1.StreamState
-	26, // 39: streambus.v1.ReadStreamRequest.name:type_name -> streambus.v1.StreamName
-	26, // 40: streambus.v1.DescribeStreamRequest.name:type_name -> streambus.v1.StreamName
-	27, // 41: streambus.v1.DescribeStreamResponse.state:type_name -> streambus.v1.StreamState
-	26, // 42: streambus.v1.DeleteStreamRequest.name:type_name -> streambus.v1.StreamName
-	81, // 43: streambus.v1.CreateTopicRequest.configs:type_name -> streambus.v1.CreateTopicRequest.ConfigsEntry
-	82, // 44: streambus.v1.AlterTopicRequest.configs:type_name -> streambus.v1.AlterTopicRequest.ConfigsEntry
-	83, // 45: streambus.v1.DescribeTopicResponse.configs:type_name -> streambus.v1.DescribeTopicResponse.ConfigsEntry
-	84, // 46: streambus.v1.DescribeTopicResponse.partitions:type_name -> streambus.v1.DescribeTopicResponse.Partition
-	85, // 47: streambus.v1.DescribeGroupResponse.partitions:type_name -> streambus.v1.DescribeGroupResponse.Lag
-	8,  // 48: streambus.v1.ResetOffsetsRequest.to:type_name -> streambus.v1.Start
-	9,  // 49: streambus.v1.ResetOffsetsResponse.offsets:type_name -> streambus.v1.Offsets
-	61, // 50: streambus.v1.ProduceRequest.Open.marks:type_name -> streambus.v1.ProduceRequest.Open.MarksEntry
-	0,  // 51: streambus.v1.ProduceRequest.Append.records:type_name -> streambus.v1.Record
-	3,  // 52: streambus.v1.ProduceResponse.Appended.places:type_name -> streambus.v1.Places
-	69, // 53: streambus.v1.ConsumeRequest.Join.retry:type_name -> streambus.v1.ConsumeRequest.Retry
-	70, // 54: streambus.v1.ConsumeRequest.Join.finished:type_name -> streambus.v1.ConsumeRequest.Finished
-	15, // 55: streambus.v1.ConsumeResponse.Enlisted.problem:type_name -> streambus.v1.Problem
-	4,  // 56: streambus.v1.RecordService.Send:input_type -> streambus.v1.SendRequest
-	6,  // 57: streambus.v1.RecordService.Produce:input_type -> streambus.v1.ProduceRequest
-	10, // 58: streambus.v1.RecordService.Subscribe:input_type -> streambus.v1.SubscribeRequest
-	13, // 59: streambus.v1.RecordService.Consume:input_type -> streambus.v1.ConsumeRequest
-	16, // 60: streambus.v1.TransactionService.InitTransactions:input_type -> streambus.v1.InitTransactionsRequest
-	18, // 61: streambus.v1.TransactionService.EndTransaction:input_type -> streambus.v1.EndTransactionRequest
-	20, // 62: streambus.v1.KeyService.GetKey:input_type -> streambus.v1.GetKeyRequest
-	22, // 63: streambus.v1.KeyService.PutKey:input_type -> streambus.v1.PutKeyRequest
-	24, // 64: streambus.v1.KeyService.ListKeys:input_type -> streambus.v1.ListKeysRequest
-	29, // 65: streambus.v1.StreamService.CreateStream:input_type -> streambus.v1.CreateStreamRequest
-	31, // 66: streambus.v1.StreamService.AppendStream:input_type -> streambus.v1.AppendStreamRequest
-	33, // 67: streambus.v1.StreamService.ReadStream:input_type -> streambus.v1.ReadStreamRequest
-	35, // 68: streambus.v1.StreamService.DescribeStream:input_type -> streambus.v1.DescribeStreamRequest
-	37, // 69: streambus.v1.StreamService.DeleteStream:input_type -> streambus.v1.DeleteStreamRequest
-	39, // 70: streambus.v1.AdminService.CreateTopic:input_type -> streambus.v1.CreateTopicRequest
-	41, // 71: streambus.v1.AdminService.AlterTopic:input_type -> streambus.v1.AlterTopicRequest
-	43, // 72: streambus.v1.AdminService.DeleteTopic:input_type -> streambus.v1.DeleteTopicRequest
-	45, // 73: streambus.v1.AdminService.DescribeTopic:input_type -> streambus.v1.DescribeTopicRequest
-	47, // 74: streambus.v1.AdminService.ListTopics:input_type -> streambus.v1.ListTopicsRequest
-	49, // 75: streambus.v1.AdminService.ListGroups:input_type -> streambus.v1.ListGroupsRequest
-	51, // 76: streambus.v1.AdminService.DescribeGroup:input_type -> streambus.v1.DescribeGroupRequest
-	53, // 77: streambus.v1.AdminService.ResetOffsets:input_type -> streambus.v1.ResetOffsetsRequest
-	55, // 78: streambus.v1.AdminService.DeleteGroup:input_type -> streambus.v1.DeleteGroupRequest
-	57, // 79: streambus.v1.AdminService.DescribeCluster:input_type -> streambus.v1.DescribeClusterRequest
-	5,  // 80: streambus.v1.RecordService.Send:output_type -> streambus.v1.SendResponse
-	7,  // 81: streambus.v1.RecordService.Produce:output_type -> streambus.v1.ProduceResponse
-	11, // 82: streambus.v1.RecordService.Subscribe:output_type -> streambus.v1.SubscribeResponse
-	14, // 83: streambus.v1.RecordService.Consume:output_type -> streambus.v1.ConsumeResponse
-	17, // 84: streambus.v1.TransactionService.InitTransactions:output_type -> streambus.v1.InitTransactionsResponse
-	19, // 85: streambus.v1.TransactionService.EndTransaction:output_type -> streambus.v1.EndTransactionResponse
-	21, // 86: streambus.v1.KeyService.GetKey:output_type -> streambus.v1.GetKeyResponse
-	23, // 87: streambus.v1.KeyService.PutKey:output_type -> streambus.v1.PutKeyResponse
-	25, // 88: streambus.v1.KeyService.ListKeys:output_type -> streambus.v1.ListKeysResponse
-	30, // 89: streambus.v1.StreamService.CreateStream:output_type -> streambus.v1.CreateStreamResponse
-	32, // 90: streambus.v1.StreamService.AppendStream:output_type -> streambus.v1.AppendStreamResponse
-	34, // 91: streambus.v1.StreamService.ReadStream:output_type -> streambus.v1.ReadStreamResponse
-	36, // 92: streambus.v1.StreamService.DescribeStream:output_type -> streambus.v1.DescribeStreamResponse
-	38, // 93: streambus.v1.StreamService.DeleteStream:output_type -> streambus.v1.DeleteStreamResponse
-	40, // 94: streambus.v1.AdminService.CreateTopic:output_type -> streambus.v1.CreateTopicResponse
-	42, // 95: streambus.v1.AdminService.AlterTopic:output_type -> streambus.v1.AlterTopicResponse
-	44, // 96: streambus.v1.AdminService.DeleteTopic:output_type -> streambus.v1.DeleteTopicResponse
-	46, // 97: streambus.v1.AdminService.DescribeTopic:output_type -> streambus.v1.DescribeTopicResponse
-	48, // 98: streambus.v1.AdminService.ListTopics:output_type -> streambus.v1.ListTopicsResponse
-	50, // 99: streambus.v1.AdminService.ListGroups:output_type -> streambus.v1.ListGroupsResponse
-	52, // 100: streambus.v1.AdminService.DescribeGroup:output_type -> streambus.v1.DescribeGroupResponse
-	54, // 101: streambus.v1.AdminService.ResetOffsets:output_type -> streambus.v1.ResetOffsetsResponse
-	56, // 102: streambus.v1.AdminService.DeleteGroup:output_type -> streambus.v1.DeleteGroupResponse
-	58, // 103: streambus.v1.AdminService.DescribeCluster:output_type -> streambus.v1.DescribeClusterResponse
-	80, // [80:104] is the sub-list for method output_type
-	56, // [56:80] is the sub-list for method input_type
-	56, // [56:56] is the sub-list for extension type_name
-	56, // [56:56] is the sub-list for extension extendee
-	0,  // [0:56] is the sub-list for field type_name
+	65, // 8: streambus.v1.ProduceResponse.resend:type_name -> streambus.v1.ProduceResponse.Resend
+	62, // 9: streambus.v1.ProduceResponse.marks:type_name -> streambus.v1.ProduceResponse.MarksEntry
+	9,  // 10: streambus.v1.Start.offsets:type_name -> streambus.v1.Offsets
+	67, // 11: streambus.v1.Offsets.next:type_name -> streambus.v1.Offsets.NextEntry
+	8,  // 12: streambus.v1.SubscribeRequest.start:type_name -> streambus.v1.Start
+	68, // 13: streambus.v1.SubscribeRequest.ends:type_name -> streambus.v1.SubscribeRequest.EndsEntry
+	9,  // 14: streambus.v1.SubscribeResponse.started:type_name -> streambus.v1.Offsets
+	12, // 15: streambus.v1.SubscribeResponse.delivery:type_name -> streambus.v1.Delivery
+	69, // 16: streambus.v1.SubscribeResponse.ends:type_name -> streambus.v1.SubscribeResponse.EndsEntry
+	0,  // 17: streambus.v1.Delivery.records:type_name -> streambus.v1.Record
+	70, // 18: streambus.v1.ConsumeRequest.join:type_name -> streambus.v1.ConsumeRequest.Join
+	73, // 19: streambus.v1.ConsumeRequest.ack:type_name -> streambus.v1.ConsumeRequest.Ack
+	74, // 20: streambus.v1.ConsumeRequest.nack:type_name -> streambus.v1.ConsumeRequest.Nack
+	75, // 21: streambus.v1.ConsumeRequest.release:type_name -> streambus.v1.ConsumeRequest.Release
+	76, // 22: streambus.v1.ConsumeRequest.heartbeat:type_name -> streambus.v1.ConsumeRequest.Heartbeat
+	77, // 23: streambus.v1.ConsumeRequest.enlist:type_name -> streambus.v1.ConsumeRequest.Enlist
+	78, // 24: streambus.v1.ConsumeResponse.joined:type_name -> streambus.v1.ConsumeResponse.Joined
+	79, // 25: streambus.v1.ConsumeResponse.lease:type_name -> streambus.v1.ConsumeResponse.Lease
+	12, // 26: streambus.v1.ConsumeResponse.delivery:type_name -> streambus.v1.Delivery
+	80, // 27: streambus.v1.ConsumeResponse.revoke:type_name -> streambus.v1.ConsumeResponse.Revoke
+	81, // 28: streambus.v1.ConsumeResponse.enlisted:type_name -> streambus.v1.ConsumeResponse.Enlisted
+	15, // 29: streambus.v1.ConsumeResponse.warning:type_name -> streambus.v1.Problem
+	0,  // 30: streambus.v1.GetKeyResponse.record:type_name -> streambus.v1.Record
+	0,  // 31: streambus.v1.PutKeyRequest.record:type_name -> streambus.v1.Record
+	0,  // 32: streambus.v1.ListKeysResponse.records:type_name -> streambus.v1.Record
+	28, // 33: streambus.v1.StreamState.lifetime:type_name -> streambus.v1.Lifetime
+	26, // 34: streambus.v1.CreateStreamRequest.name:type_name -> streambus.v1.StreamName
+	28, // 35: streambus.v1.CreateStreamRequest.lifetime:type_name -> streambus.v1.Lifetime
+	27, // 36: streambus.v1.CreateStreamResponse.state:type_name -> streambus.v1.StreamState
+	26, // 37: streambus.v1.AppendStreamRequest.name:type_name -> streambus.v1.StreamName
+	82, // 38: streambus.v1.AppendStreamRequest.writer:type_name -> streambus.v1.AppendStreamRequest.Writer
+	27, // 39: streambus.v1.AppendStreamResponse.state:type_name -> streambus.v1.StreamState
+	26, // 40: streambus.v1.ReadStreamRequest.name:type_name -> streambus.v1.StreamName
+	26, // 41: streambus.v1.DescribeStreamRequest.name:type_name -> streambus.v1.StreamName
+	27, // 42: streambus.v1.DescribeStreamResponse.state:type_name -> streambus.v1.StreamState
+	26, // 43: streambus.v1.DeleteStreamRequest.name:type_name -> streambus.v1.StreamName
+	83, // 44: streambus.v1.CreateTopicRequest.configs:type_name -> streambus.v1.CreateTopicRequest.ConfigsEntry
+	84, // 45: streambus.v1.AlterTopicRequest.configs:type_name -> streambus.v1.AlterTopicRequest.ConfigsEntry
+	85, // 46: streambus.v1.DescribeTopicResponse.configs:type_name -> streambus.v1.DescribeTopicResponse.ConfigsEntry
+	86, // 47: streambus.v1.DescribeTopicResponse.partitions:type_name -> streambus.v1.DescribeTopicResponse.Partition
+	87, // 48: streambus.v1.DescribeGroupResponse.partitions:type_name -> streambus.v1.DescribeGroupResponse.Lag
+	8,  // 49: streambus.v1.ResetOffsetsRequest.to:type_name -> streambus.v1.Start
+	9,  // 50: streambus.v1.ResetOffsetsResponse.offsets:type_name -> streambus.v1.Offsets
+	61, // 51: streambus.v1.ProduceRequest.Open.marks:type_name -> streambus.v1.ProduceRequest.Open.MarksEntry
+	0,  // 52: streambus.v1.ProduceRequest.Append.records:type_name -> streambus.v1.Record
+	3,  // 53: streambus.v1.ProduceResponse.Appended.places:type_name -> streambus.v1.Places
+	66, // 54: streambus.v1.ProduceResponse.Resend.refusals:type_name -> streambus.v1.ProduceResponse.Refusal
+	15, // 55: streambus.v1.ProduceResponse.Refusal.problem:type_name -> streambus.v1.Problem
+	71, // 56: streambus.v1.ConsumeRequest.Join.retry:type_name -> streambus.v1.ConsumeRequest.Retry
+	72, // 57: streambus.v1.ConsumeRequest.Join.finished:type_name -> streambus.v1.ConsumeRequest.Finished
+	15, // 58: streambus.v1.ConsumeResponse.Enlisted.problem:type_name -> streambus.v1.Problem
+	4,  // 59: streambus.v1.RecordService.Send:input_type -> streambus.v1.SendRequest
+	6,  // 60: streambus.v1.RecordService.Produce:input_type -> streambus.v1.ProduceRequest
+	10, // 61: streambus.v1.RecordService.Subscribe:input_type -> streambus.v1.SubscribeRequest
+	13, // 62: streambus.v1.RecordService.Consume:input_type -> streambus.v1.ConsumeRequest
+	16, // 63: streambus.v1.TransactionService.InitTransactions:input_type -> streambus.v1.InitTransactionsRequest
+	18, // 64: streambus.v1.TransactionService.EndTransaction:input_type -> streambus.v1.EndTransactionRequest
+	20, // 65: streambus.v1.KeyService.GetKey:input_type -> streambus.v1.GetKeyRequest
+	22, // 66: streambus.v1.KeyService.PutKey:input_type -> streambus.v1.PutKeyRequest
+	24, // 67: streambus.v1.KeyService.ListKeys:input_type -> streambus.v1.ListKeysRequest
+	29, // 68: streambus.v1.StreamService.CreateStream:input_type -> streambus.v1.CreateStreamRequest
+	31, // 69: streambus.v1.StreamService.AppendStream:input_type -> streambus.v1.AppendStreamRequest
+	33, // 70: streambus.v1.StreamService.ReadStream:input_type -> streambus.v1.ReadStreamRequest
+	35, // 71: streambus.v1.StreamService.DescribeStream:input_type -> streambus.v1.DescribeStreamRequest
+	37, // 72: streambus.v1.StreamService.DeleteStream:input_type -> streambus.v1.DeleteStreamRequest
+	39, // 73: streambus.v1.AdminService.CreateTopic:input_type -> streambus.v1.CreateTopicRequest
+	41, // 74: streambus.v1.AdminService.AlterTopic:input_type -> streambus.v1.AlterTopicRequest
+	43, // 75: streambus.v1.AdminService.DeleteTopic:input_type -> streambus.v1.DeleteTopicRequest
+	45, // 76: streambus.v1.AdminService.DescribeTopic:input_type -> streambus.v1.DescribeTopicRequest
+	47, // 77: streambus.v1.AdminService.ListTopics:input_type -> streambus.v1.ListTopicsRequest
+	49, // 78: streambus.v1.AdminService.ListGroups:input_type -> streambus.v1.ListGroupsRequest
+	51, // 79: streambus.v1.AdminService.DescribeGroup:input_type -> streambus.v1.DescribeGroupRequest
+	53, // 80: streambus.v1.AdminService.ResetOffsets:input_type -> streambus.v1.ResetOffsetsRequest
+	55, // 81: streambus.v1.AdminService.DeleteGroup:input_type -> streambus.v1.DeleteGroupRequest
+	57, // 82: streambus.v1.AdminService.DescribeCluster:input_type -> streambus.v1.DescribeClusterRequest
+	5,  // 83: streambus.v1.RecordService.Send:output_type -> streambus.v1.SendResponse
+	7,  // 84: streambus.v1.RecordService.Produce:output_type -> streambus.v1.ProduceResponse
+	11, // 85: streambus.v1.RecordService.Subscribe:output_type -> streambus.v1.SubscribeResponse
+	14, // 86: streambus.v1.RecordService.Consume:output_type -> streambus.v1.ConsumeResponse
+	17, // 87: streambus.v1.TransactionService.InitTransactions:output_type -> streambus.v1.InitTransactionsResponse
+	19, // 88: streambus.v1.TransactionService.EndTransaction:output_type -> streambus.v1.EndTransactionResponse
+	21, // 89: streambus.v1.KeyService.GetKey:output_type -> streambus.v1.GetKeyResponse
+	23, // 90: streambus.v1.KeyService.PutKey:output_type -> streambus.v1.PutKeyResponse
+	25, // 91: streambus.v1.KeyService.ListKeys:output_type -> streambus.v1.ListKeysResponse
+	30, // 92: streambus.v1.StreamService.CreateStream:output_type -> streambus.v1.CreateStreamResponse
+	32, // 93: streambus.v1.StreamService.AppendStream:output_type -> streambus.v1.AppendStreamResponse
+	34, // 94: streambus.v1.StreamService.ReadStream:output_type -> streambus.v1.ReadStreamResponse
+	36, // 95: streambus.v1.StreamService.DescribeStream:output_type -> streambus.v1.DescribeStreamResponse
+	38, // 96: streambus.v1.StreamService.DeleteStream:output_type -> streambus.v1.DeleteStreamResponse
+	40, // 97: streambus.v1.AdminService.CreateTopic:output_type -> streambus.v1.CreateTopicResponse
+	42, // 98: streambus.v1.AdminService.AlterTopic:output_type -> streambus.v1.AlterTopicResponse
+	44, // 99: streambus.v1.AdminService.DeleteTopic:output_type -> streambus.v1.DeleteTopicResponse
+	46, // 100: streambus.v1.AdminService.DescribeTopic:output_type -> streambus.v1.DescribeTopicResponse
+	48, // 101: streambus.v1.AdminService.ListTopics:output_type -> streambus.v1.ListTopicsResponse
+	50, // 102: streambus.v1.AdminService.ListGroups:output_type -> streambus.v1.ListGroupsResponse
+	52, // 103: streambus.v1.AdminService.DescribeGroup:output_type -> streambus.v1.DescribeGroupResponse
+	54, // 104: streambus.v1.AdminService.ResetOffsets:output_type -> streambus.v1.ResetOffsetsResponse
+	56, // 105: streambus.v1.AdminService.DeleteGroup:output_type -> streambus.v1.DeleteGroupResponse
+	58, // 106: streambus.v1.AdminService.DescribeCluster:output_type -> streambus.v1.DescribeClusterResponse
+	83, // [83:107] is the sub-list for method output_type
+	59, // [59:83] is the sub-list for method input_type
+	59, // [59:59] is the sub-list for extension type_name
+	59, // [59:59] is the sub-list for extension extendee
+	0,  // [0:59] is the sub-list for field type_name
 }
 
 func init() { file_streambus_v1_streambus_proto_init() }
@@ -5513,6 +5682,7 @@ func file_streambus_v1_streambus_proto_init() {
 	file_streambus_v1_streambus_proto_msgTypes[7].OneofWrappers = []any{
 		(*ProduceResponse_Opened_)(nil),
 		(*ProduceResponse_Appended_)(nil),
+		(*ProduceResponse_Resend_)(nil),
 	}
 	file_streambus_v1_streambus_proto_msgTypes[8].OneofWrappers = []any{
 		(*Start_From)(nil),
@@ -5546,14 +5716,14 @@ func file_streambus_v1_streambus_proto_init() {
 		(*Lifetime_TtlSeconds)(nil),
 		(*Lifetime_ExpiresAtMs)(nil),
 	}
-	file_streambus_v1_streambus_proto_msgTypes[85].OneofWrappers = []any{}
+	file_streambus_v1_streambus_proto_msgTypes[87].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_streambus_v1_streambus_proto_rawDesc), len(file_streambus_v1_streambus_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   86,
+			NumMessages:   88,
 			NumExtensions: 0,
 			NumServices:   5,
 		},

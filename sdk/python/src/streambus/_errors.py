@@ -90,6 +90,10 @@ def abortable(message: str) -> StreamBusError:
     return AbortedError(StatusCode.ABORTED, "TRANSACTION_ABORTABLE", message, "Run the transaction again.")
 
 
+def refused(name: str, message: str, remedy: str) -> StreamBusError:
+    return InvalidArgumentError(StatusCode.INVALID_ARGUMENT, name, message, remedy)
+
+
 def trailer(error: AioRpcError, name: str) -> str:
     metadata = error.trailing_metadata()
     return unquote(metadata.get(name) or "") if metadata else ""

@@ -66,6 +66,8 @@ pub mod produce_request {
         pub producer: ::prost::alloc::string::String,
         #[prost(btree_map = "uint32, uint64", tag = "3")]
         pub marks: ::prost::alloc::collections::BTreeMap<u32, u64>,
+        #[prost(bool, tag = "4")]
+        pub can_resend: bool,
     }
     #[derive(Clone, PartialEq, ::prost::Message)]
     pub struct Append {
@@ -75,6 +77,8 @@ pub mod produce_request {
         pub partition_count: u32,
         #[prost(message, repeated, tag = "3")]
         pub records: ::prost::alloc::vec::Vec<super::Record>,
+        #[prost(uint32, repeated, tag = "4")]
+        pub skips: ::prost::alloc::vec::Vec<u32>,
     }
     #[derive(Clone, PartialEq, ::prost::Oneof)]
     pub enum Kind {
@@ -92,7 +96,7 @@ pub struct ProduceResponse {
     pub partition_count: u32,
     #[prost(uint32, tag = "5")]
     pub max_append_bytes: u32,
-    #[prost(oneof = "produce_response::Kind", tags = "1, 2")]
+    #[prost(oneof = "produce_response::Kind", tags = "1, 2, 6")]
     pub kind: ::core::option::Option<produce_response::Kind>,
 }
 /// Nested message and enum types in `ProduceResponse`.
@@ -109,12 +113,30 @@ pub mod produce_response {
         #[prost(message, optional, tag = "2")]
         pub places: ::core::option::Option<super::Places>,
     }
-    #[derive(Clone, PartialEq, Eq, Hash, ::prost::Oneof)]
+    #[derive(Clone, PartialEq, ::prost::Message)]
+    pub struct Resend {
+        #[prost(uint64, tag = "1")]
+        pub number: u64,
+        #[prost(message, repeated, tag = "2")]
+        pub refusals: ::prost::alloc::vec::Vec<Refusal>,
+        #[prost(uint32, repeated, tag = "3")]
+        pub skips: ::prost::alloc::vec::Vec<u32>,
+    }
+    #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+    pub struct Refusal {
+        #[prost(uint32, tag = "1")]
+        pub index: u32,
+        #[prost(message, optional, tag = "2")]
+        pub problem: ::core::option::Option<super::Problem>,
+    }
+    #[derive(Clone, PartialEq, ::prost::Oneof)]
     pub enum Kind {
         #[prost(message, tag = "1")]
         Opened(Opened),
         #[prost(message, tag = "2")]
         Appended(Appended),
+        #[prost(message, tag = "6")]
+        Resend(Resend),
     }
 }
 #[derive(Clone, PartialEq, ::prost::Message)]

@@ -1,6 +1,6 @@
 //! The waiting records of one topic, and the rules that divide them into appends.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
 use bytes::{Buf, BufMut, Bytes, BytesMut};
@@ -11,7 +11,7 @@ use tokio::time::Instant;
 use super::{Report, runtime_ended};
 use crate::connection::WRITE_TIMEOUT;
 use crate::trace::Span;
-use crate::{Place, Result, proto};
+use crate::{Error, Place, Result, proto};
 
 const FULL_APPEND_BYTES: u32 = 256 << 10;
 const MAX_OPEN_APPENDS: usize = 5;
@@ -60,6 +60,20 @@ pub struct Append {
     /// No other append may be open beside this one.
     pub doubtful: bool,
     pub deadline: Instant,
+    /// The errors of the records that the broker leaves out, by index.
+    pub refused: BTreeMap<usize, Error>,
+}
+
+impl Append {
+    /// Notes the records that the broker refuses. They fail when the append is answered.
+    pub fn skip(&mut self, proto::produce_response::Resend { refusals, skips, .. }: proto::produce_response::Resend) {
+        for refusal in refusals {
+            self.refused.insert(refusal.index as usize, Error::from_refusal(refusal.problem.unwrap_or_default()));
+        }
+        // Protobuf merges two encoded messages that follow each other.
+        let more = proto::produce_request::Kind::Append(proto::produce_request::Append { skips, ..Default::default() });
+        self.request = [&self.request[..], &proto::ProduceRequest { kind: Some(more) }.encode_to_vec()].concat().into();
+    }
 }
 
 pub struct Queue {
@@ -141,12 +155,12 @@ impl Queue {
         let records = records.collect();
         self.number += 1;
         let number = self.number;
-        let head = proto::produce_request::Append { number, partition_count, records: Vec::new() }.encode_to_vec();
+        let head = proto::produce_request::Append { number, partition_count, ..Default::default() }.encode_to_vec();
         let mut prefix = vec![APPEND_TAG];
         prost::encode_length_delimiter(head.len() + encoded_bytes, &mut prefix).expect("a Vec grows");
         let request = [&prefix, &head, &self.encoded[..encoded_bytes]].concat().into();
         self.encoded.advance(encoded_bytes);
-        Append { number, request, records, doubtful: false, deadline }
+        Append { number, request, records, doubtful: false, deadline, refused: BTreeMap::new() }
     }
 
     /// Completes when the records so far are answered.

@@ -35,7 +35,12 @@ struct Sender {
 pub fn spawn(shared: Arc<Shared>, topic: String) -> Queue {
     let sender = Sender {
         retry: shared.connection.retry(),
-        identity: Open { topic, producer: shared.transaction.clone().unwrap_or_default(), ..Open::default() },
+        identity: Open {
+            topic,
+            producer: shared.transaction.clone().unwrap_or_default(),
+            can_resend: true,
+            ..Open::default()
+        },
         limits: Limits::default(),
         open: VecDeque::new(),
         answered: watch::Sender::new(0),
@@ -133,12 +138,20 @@ impl Sender {
             let idle = self.open.is_empty();
             tokio::select! {
                 biased;
-                response = responses.require() => {
-                    if let Some(Kind::Appended(appended)) = self.merge(response?) {
+                response = responses.require() => match self.merge(response?) {
+                    Some(Kind::Appended(appended)) => {
                         self.complete(appended)?;
                         (idle_at, after_answer) = (Instant::now() + IDLE_TIMEOUT, true);
                     }
-                }
+                    Some(Kind::Resend(resend)) => {
+                        let oldest = self.open.front_mut().filter(|append| append.number == resend.number);
+                        oldest.ok_or_else(|| mismatch(resend.number))?.skip(resend);
+                        for append in &self.open {
+                            requests.send(append.request.clone());
+                        }
+                    }
+                    _ => {}
+                },
                 () = self.wake.notified() => {}
                 () = sleep_until(self.deadline()), if !idle => return Err(self.retry.timed_out(WRITE_TIMEOUT)),
                 () = sleep_until(idle_at), if idle => break,
@@ -171,11 +184,15 @@ impl Sender {
         let places = places.unwrap_or_default();
         let places = places.partitions.into_iter().zip(places.offsets);
         if !self.open.front().is_some_and(|append| append.number == number && append.records.len() == places.len()) {
-            return Err(Error::unexpected(format!("the answer to append {number} doesn't match the request")));
+            return Err(mismatch(number));
         }
-        let records = self.open.pop_front().expect("checked above").records;
+        let Append { records, refused, .. } = self.open.pop_front().expect("checked above");
         let (count, size_bytes) = totals(&records);
-        for (record, (partition, offset)) in records.into_iter().zip(places) {
+        for (index, (record, (partition, offset))) in records.into_iter().zip(places).enumerate() {
+            if let Some(error) = refused.get(&index) {
+                self.fail([record], error);
+                continue;
+            }
             record.span.stored(Place { partition, offset });
             let _ = record.answer.send(Ok(Place { partition, offset }));
         }
@@ -200,8 +217,17 @@ impl Sender {
         self.shared.fail_transaction(error);
         let records: Vec<_> = self.open.drain(..).flat_map(|append| append.records).chain(waiting).collect();
         let (count, size_bytes) = totals(&records);
-        let mut unattended = false;
+        self.fail(records, error);
+        self.release(count, size_bytes);
+        self.identity.producer.clear();
+        self.identity.marks.clear();
+        self.retry.reset();
+    }
+
+    fn fail(&self, records: impl IntoIterator<Item = Pending>, error: &Error) {
+        let (mut count, mut unattended) = (0_u64, false);
         for Pending { answer, report, span, .. } in records {
+            count += 1;
             span.fail(error.name());
             unattended |= answer.send(Err(error.clone())).is_err() || report == Report::CallerAndFlush;
         }
@@ -209,10 +235,6 @@ impl Sender {
             tracing::warn!(topic = self.identity.topic, count, "records have failed: {error}");
             self.shared.fail_flush(error);
         }
-        self.release(count, size_bytes);
-        self.identity.producer.clear();
-        self.identity.marks.clear();
-        self.retry.reset();
     }
 
     fn release(&self, count: u64, size_bytes: usize) {
@@ -227,6 +249,10 @@ impl Sender {
     fn with_queue<T>(&self, action: impl FnOnce(&mut Queue) -> T) -> T {
         action(lock(&self.shared.state).queues.get_mut(&self.identity.topic).expect("only this task removes its queue"))
     }
+}
+
+fn mismatch(number: u64) -> Error {
+    Error::unexpected(format!("the answer to append {number} doesn't match the request"))
 }
 
 fn totals(records: &[Pending]) -> (u64, usize) {

@@ -27,6 +27,8 @@ export interface Append {
   number: number
   partitionCount: number
   readonly records: SentRecord[]
+  /** See refusals.ts. */
+  skips?: number[]
 }
 
 const maxUint32 = 0xffff_ffff
@@ -64,8 +66,16 @@ function mergeAppend(append: Append, reader: ProtobufReader, end: number): void 
     if (tag === bytesTag(3)) addRecord(append.records, reader, reader.fieldEnd(end))
     else if (tag === varintTag(1)) append.number = readNumber(reader, end, 'number', Number.MAX_SAFE_INTEGER)
     else if (tag === varintTag(2)) append.partitionCount = readNumber(reader, end, 'partition_count', maxUint32)
-    else reader.skipUnknown(tag, end, 3)
+    else if (tag === varintTag(4)) addSkip(append, reader, end)
+    else if (tag === bytesTag(4))
+      for (const last = reader.fieldEnd(end); reader.at < last; ) addSkip(append, reader, last)
+    else reader.skipUnknown(tag, end, 4)
   }
+}
+
+function addSkip(append: Append, reader: ProtobufReader, end: number): void {
+  const count = (append.skips ??= []).push(readNumber(reader, end, 'a skip', maxUint32))
+  if (count > fixedLimits.grpcRecords) throw tooMany('skips', fixedLimits.grpcRecords)
 }
 
 function addRecord(records: SentRecord[], reader: ProtobufReader, end: number): void {

@@ -6,6 +6,7 @@
 import type { Block } from '#core/base/bytes/block-pool.js'
 import { noIdentity, type ProducerIdentity } from '#core/client/partition-producer.js'
 import { trueTimeOr } from '#core/base/chaos/true-time.js'
+import { BatchRefusalError } from '#core/base/errors/batch-refusal-error.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { TopicImage } from '#core/cluster/metadata/metadata-image.js'
 import { maxMessageBytesOf } from '#core/frontend/requests/batch-size.js'
@@ -15,6 +16,7 @@ import type { GrpcCall } from '../grpc-call.js'
 import { BatchWriter, recordGrowthBytes } from './batch-writer.js'
 import { memoryOf } from './protobuf.js'
 import type { Append } from './parse-records.js'
+import { skippedBy } from './refusals.js'
 import type { Places } from './write-records.js'
 
 export interface SplitBatch {
@@ -26,6 +28,10 @@ export interface SplitBatch {
   /** -1 if the batch was stored earlier, and its offset is no longer known. */
   baseOffset: number
   error?: StreamBusError
+  /** How many of its records are skipped, but keep their sequence numbers. */
+  gapCount: number
+  /** Whether it needs no sending: this call has stored it before, or all of its records are skipped. */
+  isSettled: boolean
 }
 
 /** A topic with thousands of partitions must not fill the rings. */
@@ -36,9 +42,12 @@ export class SplitRecords {
   /** Holds the batches until they are answered. */
   readonly block: Block
   private readonly partitions: number[]
+  private readonly skipped: ReadonlyMap<number, boolean> | undefined
 
   /** Throws before anything is stored. */
-  constructor(call: GrpcCall, topic: TopicImage, message: Uint8Array, { number, partitionCount, records }: Append) {
+  constructor(call: GrpcCall, topic: TopicImage, message: Uint8Array, append: Append) {
+    const { number, partitionCount, records, skips } = append
+    const skipped = (this.skipped = skips && skippedBy(skips))
     const { loop, router } = call.services.context
     const sizes: number[] = []
     const used: number[] = []
@@ -59,18 +68,49 @@ export class SplitRecords {
     for (const partition of used) {
       const { partitionId } = topic.partitions[partition]!
       const builder = (builders[partition] = new BatchWriter(from, into, start, (start += sizes[partition]!)))
-      this.batches.push({ partition, partitionId, builder, identity: noIdentity, baseSequence: -1, baseOffset: -1 })
+      this.batches.push({
+        partition,
+        partitionId,
+        builder,
+        identity: noIdentity,
+        baseSequence: -1,
+        baseOffset: -1,
+        gapCount: 0,
+        isSettled: false,
+      })
     }
     const nowMs = trueTimeOr(loop.timeMs())
-    this.partitions.forEach((partition, index) => builders[partition]!.add(records[index]!, nowMs))
+    if (skipped === undefined) this.partitions.forEach((one, index) => builders[one]!.add(records[index]!, nowMs))
+    else this.addUnskipped(records, skipped, nowMs)
     for (const batch of this.batches) refuseTooLarge(topic, batch)
+  }
+
+  private addUnskipped(records: Append['records'], skipped: ReadonlyMap<number, boolean>, nowMs: number): void {
+    const batches = new Map(this.batches.map((batch) => [batch.partition, batch]))
+    this.partitions.forEach((partition, index) => {
+      const batch = batches.get(partition)!
+      if (!skipped.has(index)) batch.builder.add(records[index]!, nowMs)
+      else if (skipped.get(index)) batch.gapCount++
+    })
+    for (const batch of this.batches) batch.isSettled = batch.builder.recordCount === 0
+  }
+
+  /** Returns where the records of a partition's batch are in the request. */
+  indexesIn(partition: number): number[] {
+    const indexes: number[] = []
+    this.partitions.forEach((one, index) => {
+      if (one === partition && !this.skipped?.has(index)) indexes.push(index)
+    })
+    return indexes
   }
 
   /** Call it when all batches are stored. */
   places(): Places {
     const next: number[] = []
     for (const { partition, baseOffset } of this.batches) next[partition] = baseOffset
-    return { partitions: this.partitions, offsets: this.partitions.map((one) => (next[one]! < 0 ? -1 : next[one]!++)) }
+    const { partitions, skipped } = this
+    const offsets = partitions.map((one, index) => (next[one]! < 0 || skipped?.has(index) ? -1 : next[one]!++))
+    return { partitions, offsets }
   }
 }
 
@@ -101,6 +141,7 @@ export class BatchSender {
   async send({ batches, block }: SplitRecords): Promise<{ readonly answered: Promise<unknown> }> {
     const answers: Promise<void>[] = []
     for (const batch of batches) {
+      if (batch.isSettled) continue
       while (this.isFullFor(batch.builder.sizeBytes)) await new Promise<void>((resolve) => (this.wake = resolve))
       answers.push(this.store(batch))
     }
@@ -122,7 +163,9 @@ export class BatchSender {
       )
     } catch (thrown) {
       const error = StreamBusError.from(thrown)
-      if (error.name !== 'DUPLICATE_SEQUENCE_NUMBER') batch.error = error
+      // A partition doesn't recognise a part of a batch that it has stored, but it has gone past that part's sequence.
+      const isStoredPart = batch.gapCount > 0 && error instanceof BatchRefusalError && error.isPast(batch.baseSequence)
+      if (!isStoredPart && error.name !== 'DUPLICATE_SEQUENCE_NUMBER') batch.error = error
     }
     this.wake?.()
   }

@@ -28,6 +28,8 @@ class Batch:
         self.is_unattended = False
         self.deadline = now + ANSWER_SECONDS
         self.taken = 0
+        # The errors of single records, which the broker leaves out.
+        self.refused: dict[int, StreamBusError] = {}
         self.done: Future[None] = Future()
         # A running future can't be cancelled by one of its waiters.
         self.done.set_running_or_notify_cancel()
@@ -73,6 +75,8 @@ class Batch:
         return outcome
 
     def _outcome(self, index: int) -> Place | StreamBusError:
+        if index in self.refused:
+            return self.refused[index]
         indexes, answer = next(pair for pair in self._answers if index in pair[0])
         if isinstance(answer, StreamBusError):
             return answer

@@ -144,6 +144,13 @@ class Producer:
                 self.unanswered_bytes -= batch.size_bytes
             self._has_room.set()
 
+    def refuse(self, topic: str, batch: Batch, index: int, error: StreamBusError) -> None:
+        """Fail one record. The rest of its append is still to be answered."""
+        batch.refused[index] = error
+        if batch.is_unattended:
+            self.failure = self.failure or error
+            log.warning("a record for the topic %s failed: %s", topic, error)
+
     def forget_if_idle(self, topic: str) -> None:
         with self._lock:
             # A transaction needs its marks until it ends.

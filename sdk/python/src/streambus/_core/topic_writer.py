@@ -5,7 +5,7 @@ import random
 from collections import deque
 from typing import TYPE_CHECKING
 
-from .._errors import StreamBusError, broken
+from .._errors import StreamBusError, broken, refused
 from .._proto import streambus_pb2 as pb
 from .batch import ANSWER_SECONDS, BATCH_BYTES, Append, Batch
 from .calls import Duplex, Retrier
@@ -22,7 +22,7 @@ class TopicWriter:
         self.waiting: deque[Batch] = deque()
         self._owner = owner
         self._topic = topic
-        self._identity = pb.ProduceRequest.Open(topic=topic, producer=owner.transaction)
+        self._identity = pb.ProduceRequest.Open(topic=topic, producer=owner.transaction, can_resend=True)
         self._open: deque[Append] = deque()
         # The program may have seeded the shared generator.
         self._number = random.SystemRandom().getrandbits(31)
@@ -95,15 +95,30 @@ class TopicWriter:
                 self._call, self._was_opened = call, True
                 for append in self._open:
                     call.send(append.request)
+            case "resend":
+                self._skip(response.resend)
+                for append in self._open:
+                    call.send(append.request)
             case "appended":
-                if not self._open or self._open[0].request.append.number != response.appended.number:
-                    raise broken(f"the broker answered the append {response.appended.number} out of turn")
+                self._require_oldest(response.appended.number)
                 append = self._open.popleft()
                 self._owner.settle(self._topic, append.batch, append.indexes, response.appended.places)
                 retrier.note_progress()
             case _:
                 return
         self._send_waiting(is_due=True)
+
+    def _require_oldest(self, number: int) -> None:
+        if not self._open or self._open[0].request.append.number != number:
+            raise broken(f"the broker answered the append {number} out of turn")
+
+    def _skip(self, resend: pb.ProduceResponse.Resend) -> None:
+        self._require_oldest(resend.number)
+        append = self._open[0]
+        append.request.append.skips.extend(resend.skips)
+        for refusal in resend.refusals:
+            error = refused(refusal.problem.name, refusal.problem.message, refusal.problem.remedy)
+            self._owner.refuse(self._topic, append.batch, append.indexes[refusal.index], error)
 
     def _send_waiting(self, *, is_due: bool) -> None:
         """Send the full batches. If it `is_due`, also send the last one."""
@@ -152,4 +167,4 @@ class TopicWriter:
             self._owner.seal(self._topic, batch)
             self._owner.settle(self._topic, batch, batch.take_rest(), error)
         if not self._owner.transaction:
-            self._identity = pb.ProduceRequest.Open(topic=self._topic)
+            self._identity = pb.ProduceRequest.Open(topic=self._topic, can_resend=True)

@@ -66,7 +66,7 @@ class SendResponse(_message.Message):
 class ProduceRequest(_message.Message):
     __slots__ = ("open", "append")
     class Open(_message.Message):
-        __slots__ = ("topic", "producer", "marks")
+        __slots__ = ("topic", "producer", "marks", "can_resend")
         class MarksEntry(_message.Message):
             __slots__ = ("key", "value")
             KEY_FIELD_NUMBER: _ClassVar[int]
@@ -77,19 +77,23 @@ class ProduceRequest(_message.Message):
         TOPIC_FIELD_NUMBER: _ClassVar[int]
         PRODUCER_FIELD_NUMBER: _ClassVar[int]
         MARKS_FIELD_NUMBER: _ClassVar[int]
+        CAN_RESEND_FIELD_NUMBER: _ClassVar[int]
         topic: str
         producer: str
         marks: _containers.ScalarMap[int, int]
-        def __init__(self, topic: _Optional[str] = ..., producer: _Optional[str] = ..., marks: _Optional[_Mapping[int, int]] = ...) -> None: ...
+        can_resend: bool
+        def __init__(self, topic: _Optional[str] = ..., producer: _Optional[str] = ..., marks: _Optional[_Mapping[int, int]] = ..., can_resend: bool = ...) -> None: ...
     class Append(_message.Message):
-        __slots__ = ("number", "partition_count", "records")
+        __slots__ = ("number", "partition_count", "records", "skips")
         NUMBER_FIELD_NUMBER: _ClassVar[int]
         PARTITION_COUNT_FIELD_NUMBER: _ClassVar[int]
         RECORDS_FIELD_NUMBER: _ClassVar[int]
+        SKIPS_FIELD_NUMBER: _ClassVar[int]
         number: int
         partition_count: int
         records: _containers.RepeatedCompositeFieldContainer[Record]
-        def __init__(self, number: _Optional[int] = ..., partition_count: _Optional[int] = ..., records: _Optional[_Iterable[_Union[Record, _Mapping]]] = ...) -> None: ...
+        skips: _containers.RepeatedScalarFieldContainer[int]
+        def __init__(self, number: _Optional[int] = ..., partition_count: _Optional[int] = ..., records: _Optional[_Iterable[_Union[Record, _Mapping]]] = ..., skips: _Optional[_Iterable[int]] = ...) -> None: ...
     OPEN_FIELD_NUMBER: _ClassVar[int]
     APPEND_FIELD_NUMBER: _ClassVar[int]
     open: ProduceRequest.Open
@@ -97,7 +101,7 @@ class ProduceRequest(_message.Message):
     def __init__(self, open: _Optional[_Union[ProduceRequest.Open, _Mapping]] = ..., append: _Optional[_Union[ProduceRequest.Append, _Mapping]] = ...) -> None: ...
 
 class ProduceResponse(_message.Message):
-    __slots__ = ("opened", "appended", "marks", "partition_count", "max_append_bytes")
+    __slots__ = ("opened", "appended", "resend", "marks", "partition_count", "max_append_bytes")
     class MarksEntry(_message.Message):
         __slots__ = ("key", "value")
         KEY_FIELD_NUMBER: _ClassVar[int]
@@ -117,17 +121,35 @@ class ProduceResponse(_message.Message):
         number: int
         places: Places
         def __init__(self, number: _Optional[int] = ..., places: _Optional[_Union[Places, _Mapping]] = ...) -> None: ...
+    class Resend(_message.Message):
+        __slots__ = ("number", "refusals", "skips")
+        NUMBER_FIELD_NUMBER: _ClassVar[int]
+        REFUSALS_FIELD_NUMBER: _ClassVar[int]
+        SKIPS_FIELD_NUMBER: _ClassVar[int]
+        number: int
+        refusals: _containers.RepeatedCompositeFieldContainer[ProduceResponse.Refusal]
+        skips: _containers.RepeatedScalarFieldContainer[int]
+        def __init__(self, number: _Optional[int] = ..., refusals: _Optional[_Iterable[_Union[ProduceResponse.Refusal, _Mapping]]] = ..., skips: _Optional[_Iterable[int]] = ...) -> None: ...
+    class Refusal(_message.Message):
+        __slots__ = ("index", "problem")
+        INDEX_FIELD_NUMBER: _ClassVar[int]
+        PROBLEM_FIELD_NUMBER: _ClassVar[int]
+        index: int
+        problem: Problem
+        def __init__(self, index: _Optional[int] = ..., problem: _Optional[_Union[Problem, _Mapping]] = ...) -> None: ...
     OPENED_FIELD_NUMBER: _ClassVar[int]
     APPENDED_FIELD_NUMBER: _ClassVar[int]
+    RESEND_FIELD_NUMBER: _ClassVar[int]
     MARKS_FIELD_NUMBER: _ClassVar[int]
     PARTITION_COUNT_FIELD_NUMBER: _ClassVar[int]
     MAX_APPEND_BYTES_FIELD_NUMBER: _ClassVar[int]
     opened: ProduceResponse.Opened
     appended: ProduceResponse.Appended
+    resend: ProduceResponse.Resend
     marks: _containers.ScalarMap[int, int]
     partition_count: int
     max_append_bytes: int
-    def __init__(self, opened: _Optional[_Union[ProduceResponse.Opened, _Mapping]] = ..., appended: _Optional[_Union[ProduceResponse.Appended, _Mapping]] = ..., marks: _Optional[_Mapping[int, int]] = ..., partition_count: _Optional[int] = ..., max_append_bytes: _Optional[int] = ...) -> None: ...
+    def __init__(self, opened: _Optional[_Union[ProduceResponse.Opened, _Mapping]] = ..., appended: _Optional[_Union[ProduceResponse.Appended, _Mapping]] = ..., resend: _Optional[_Union[ProduceResponse.Resend, _Mapping]] = ..., marks: _Optional[_Mapping[int, int]] = ..., partition_count: _Optional[int] = ..., max_append_bytes: _Optional[int] = ...) -> None: ...
 
 class Start(_message.Message):
     __slots__ = ("offsets",)

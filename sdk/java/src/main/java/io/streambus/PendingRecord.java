@@ -13,6 +13,9 @@ final class PendingRecord {
   final @Nullable CompletableFuture<Receipt> future;
   private final @Nullable Span span;
 
+  /** Set if the broker leaves this record out of its append. */
+  @Nullable StreamBusException refusal;
+
   PendingRecord(Record record, @Nullable CompletableFuture<Receipt> future, @Nullable Span span) {
     this.record = record;
     this.future = future;
@@ -25,7 +28,12 @@ final class PendingRecord {
     sizeBytes = size;
   }
 
-  void succeed(Receipt receipt) {
+  /** Ends a record whose append was stored. */
+  void complete(Receipt receipt) {
+    if (refusal != null) {
+      fail(refusal);
+      return;
+    }
     if (span != null) {
       Tracing.endSend(span, receipt);
     }

@@ -111,9 +111,12 @@ public final class StreamBusException extends RuntimeException {
   }
 
   static StreamBusException of(Problem problem) {
+    return of(Status.Code.ABORTED, problem);
+  }
+
+  static StreamBusException of(Status.Code code, Problem problem) {
     String what = problem.getMessage().replaceFirst("\\.?\\z", ".");
-    return new StreamBusException(
-        Status.Code.ABORTED, problem.getName(), what, problem.getRemedy(), null);
+    return new StreamBusException(code, problem.getName(), what, problem.getRemedy(), null);
   }
 
   static StreamBusException unavailable(String what, @Nullable Throwable cause) {

@@ -3,6 +3,7 @@ package io.streambus;
 import static java.util.concurrent.TimeUnit.MILLISECONDS;
 import static java.util.concurrent.TimeUnit.SECONDS;
 
+import io.grpc.Status;
 import io.streambus.v1.Places;
 import io.streambus.v1.ProduceRequest;
 import io.streambus.v1.ProduceResponse;
@@ -63,7 +64,8 @@ final class TopicProducer {
     this.connection = connection;
     this.topic = topic;
     retry = new Retry(connection);
-    identity = ProduceRequest.Open.newBuilder().setTopic(topic).setProducer(producer);
+    identity =
+        ProduceRequest.Open.newBuilder().setTopic(topic).setProducer(producer).setCanResend(true);
     connection.workers.schedule(TICK_MS, this::tick);
   }
 
@@ -135,6 +137,9 @@ final class TopicProducer {
       identity.setProducer(response.getOpened().getProducer());
       opened = true;
       open.forEach(append -> call.send(append.request()));
+    } else if (response.hasResend()) {
+      skip(response.getResend());
+      open.forEach(append -> call.send(append.request()));
     } else if (response.hasAppended()) {
       retry.reset();
       lastError = null;
@@ -142,9 +147,23 @@ final class TopicProducer {
       List<PendingRecord> records = open.remove().records();
       answer(
           records,
-          i -> records.get(i).succeed(new Receipt(places.getPartitions(i), places.getOffsets(i))));
+          i -> records.get(i).complete(new Receipt(places.getPartitions(i), places.getOffsets(i))));
     }
     sendWhile(1);
+  }
+
+  /** Notes the records that the broker refuses. They fail when their append is answered. */
+  private void skip(ProduceResponse.Resend resend) {
+    Append oldest = open.remove();
+    var request = oldest.request().toBuilder();
+    request.getAppendBuilder().addAllSkips(resend.getSkipsList());
+    open.addFirst(new Append(request.build(), oldest.records(), oldest.doubtful()));
+    for (var refusal : resend.getRefusalsList()) {
+      PendingRecord pending = oldest.records().get(refusal.getIndex());
+      var error = StreamBusException.of(Status.Code.INVALID_ARGUMENT, refusal.getProblem());
+      pending.refusal = error;
+      owner.report(topic, List.of(pending), error);
+    }
   }
 
   /** Sends appends for as long as there is room and at least {@code minBytes} are waiting. */

@@ -1,0 +1,57 @@
+/**
+ * Explains why a record was refused, in words that hold for that record without its batch.
+ * Runs on: front-end threads. Touches: nothing.
+ */
+import { effectiveTopicConfig, isMigrating } from '#core/base/config/topic-config.js'
+import type { RefusedRecord } from '#core/base/errors/batch-refusal-error.js'
+import { errorTable } from '#core/base/errors/error-table.js'
+import type { TopicImage } from '#core/cluster/metadata/metadata-image.js'
+import type { TimeLimits } from '#core/storage/log/bad-records.js'
+import { problemIn } from '#core/storage/log/batch-refusal.js'
+import type { BatchProblem } from '#core/storage/log/record-batch.js'
+
+/** The problems that a program can put into a record. The others come from a faulty client library. */
+const recordProblems: Partial<Record<BatchProblem, string>> = {
+  keyless: 'the record has no key, but its topic is compacted',
+  headerCount: 'the record has more than 10,000 headers',
+  headerName: 'the record has a header whose name is null or not UTF-8',
+}
+
+const limitsByConfigs = new WeakMap<TopicImage['configs'], TimeLimits | undefined>()
+
+/** Returns undefined if the topic takes any timestamp. */
+export function timeLimitsOf({ configs }: TopicImage): TimeLimits | undefined {
+  if (limitsByConfigs.has(configs)) return limitsByConfigs.get(configs)
+  const all = effectiveTopicConfig(configs)
+  const limits =
+    all['message.timestamp.type'] === 'LogAppendTime' || isMigrating(configs)
+      ? undefined
+      : {
+          timestampBeforeMaxMs: Number(all['message.timestamp.before.max.ms']),
+          timestampAfterMaxMs: Number(all['message.timestamp.after.max.ms']),
+        }
+  limitsByConfigs.set(configs, limits)
+  return limits
+}
+
+/** `answer` and `detail` are a shard's, as in batch-refusal.ts. `indexes` are the bad records, if it has listed them. */
+export function refusedRecordsOf(
+  topic: TopicImage | undefined,
+  answer: number,
+  detail: number,
+  indexes: readonly number[] | undefined,
+): RefusedRecord[] {
+  const problem = problemIn(answer)
+  const message = problem && recordProblems[problem]
+  if (message !== undefined) return (indexes ?? (detail < 0 ? [] : [detail])).map((index) => ({ index, message }))
+  const limits = answer === errorTable.INVALID_TIMESTAMP.code && topic !== undefined ? timeLimitsOf(topic) : undefined
+  if (limits === undefined || indexes === undefined) return []
+  const { timestampBeforeMaxMs: beforeMs, timestampAfterMaxMs: afterMs } = limits
+  const ways = [`${beforeMs} ms before`, `${afterMs} ms after`].filter(
+    (_, way) => (way === 0 ? beforeMs : afterMs) < Number.MAX_SAFE_INTEGER,
+  )
+  // The shard reports one of the timestamps, without saying whose it is.
+  const value = indexes.length === 1 ? ` ${detail}` : ''
+  const late = `the record's timestamp${value} is more than ${ways.join(' or ')} the broker's clock`
+  return indexes.map((index) => ({ index, message: late }))
+}

@@ -1,0 +1,46 @@
+/**
+ * Finds the records for which a batch is refused, so that its producer can send the others again.
+ * Runs on: shards, and front-end threads for compressed batches; only after a refusal. Touches: the batch (reads).
+ */
+import { fixedLimits } from '#core/base/config/fixed-limits.js'
+import type { TopicConfig } from '#core/base/config/topic-config.js'
+import { errorTable } from '#core/base/errors/error-table.js'
+import { problemIn } from './batch-refusal.js'
+import { type RecordBatchView, RecordReader } from './record-batch.js'
+
+export type TimeLimits = Pick<TopicConfig, 'timestampBeforeMaxMs' | 'timestampAfterMaxMs'>
+
+export interface Refused {
+  /** See batch-refusal.ts. */
+  readonly code: number
+  readonly limits: TimeLimits | undefined
+  readonly nowMs: number
+}
+
+/** A timestamp far in the future would keep its segment forever. -1 means that the producer set none. */
+export function isBadTime(timestamp: number, limits: TimeLimits, nowMs: number): boolean {
+  if (timestamp - nowMs > limits.timestampAfterMaxMs) return true
+  return timestamp !== -1 && Math.min(nowMs - timestamp, Number.MAX_SAFE_INTEGER) > limits.timestampBeforeMaxMs
+}
+
+/** Returns the indexes of the first records that break the same rule. A compressed batch needs its `records`. */
+export function findBadRecords(batch: RecordBatchView, refused: Refused, records?: Uint8Array): number[] {
+  const isBad = testFor(refused)
+  const indexes: number[] = []
+  if (isBad === undefined) return indexes
+  try {
+    const record = new RecordReader().over(batch, records && (() => records))
+    for (let index = 0; indexes.length < fixedLimits.refusedRecords && record.next(); index++) {
+      if (isBad(record)) indexes.push(index)
+    }
+  } catch {
+    // The check that refused the batch stopped at its first bad record, so a later one may be unreadable.
+  }
+  return indexes
+}
+
+function testFor({ code, limits, nowMs }: Refused): ((record: RecordReader) => boolean) | undefined {
+  if (problemIn(code) === 'keyless') return (record) => record.keyStart < 0
+  if (code !== errorTable.INVALID_TIMESTAMP.code || limits === undefined) return undefined
+  return (record) => isBadTime(record.timestamp, limits, nowMs)
+}
