@@ -204,7 +204,6 @@ describe('command line with a broker', function () {
     it('say which records were not acknowledged', async () => {
       const topic = await newTopic(2)
       await client.admin().alterTopicConfig(topic, { 'max.message.bytes': '1024' })
-      // A batch is refused as a whole: the large ones go to another partition.
       const large = 'x'.repeat(2000)
       const records = ['ok', large, 'ok', large].map((value, index) => ({ value, partition: index % 2 }))
       const stdin = records.map((record) => `${JSON.stringify(record)}\n`).join('')

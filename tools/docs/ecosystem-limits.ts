@@ -49,7 +49,7 @@ export const ecosystemLimits: Readonly<Record<string, readonly LimitRow[]>> = {
     {
       what: 'A value that is checked or decoded',
       limit: `${bytes(limits.valueBytes)}; a checked batch may use ${limits.schemasPerBatch} schemas`,
-      effect: 'The batch gets `INVALID_RECORD`. A reader gets the value as it is stored.',
+      effect: 'The record gets `INVALID_RECORD`. A reader gets the value as it is stored.',
       test: 'schemas/sharing.test.ts > too large to check',
     },
   ],

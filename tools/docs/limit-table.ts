@@ -300,6 +300,12 @@ export const limitTable: Readonly<Record<string, readonly LimitRow[]>> = {
       effect: 'The command stops with `MESSAGE_TOO_LARGE`. The records before it are sent.',
       test: 'unit/cli/records/saved-input.test.ts > refuses a row above the limit',
     },
+    {
+      what: 'Refused lines in the summary of `--json`',
+      limit: count(inputLimits.listedRefusals),
+      effect: '`failed` counts the others, and `--rejects` writes them all.',
+      test: 'scenario/produce-schemas.test.ts > names each refused line',
+    },
   ],
   'Migrations': [
     {
@@ -479,6 +485,12 @@ export const limitTable: Readonly<Record<string, readonly LimitRow[]>> = {
       setting: 'max.compaction.lag.ms',
       effect: 'The broker compacts the partition, however little of it is new.',
       test: 'unit/jobs/compaction.test.ts > no longer than the maximum lag',
+    },
+    {
+      what: 'Bad records that one refusal names',
+      limit: count(fixedLimits.refusedRecords),
+      effect: 'The next attempt without them finds the others.',
+      test: 'scenario/bad-records.test.ts > more bad records than one refusal names',
     },
     {
       what: 'Headers of one record',

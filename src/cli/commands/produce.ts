@@ -6,23 +6,23 @@ import { isUtf8 } from 'node:buffer'
 import { createReadStream, readFileSync, statSync } from 'node:fs'
 import type { Readable } from 'node:stream'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
-import type { Client, Producer, ProducerOptions, ProducerRecord, RecordMetadata } from '#src/client/index.js'
+import type { Client, Producer, ProducerOptions, ProducerRecord } from '#src/client/index.js'
 import type { HeaderArgument } from '../arguments.js'
 import { quoted } from '../command-line.js'
 import type { Invocation } from '../environment.js'
 import { ExitCode } from '../exit-code.js'
-import { countOf, notice, onInterrupt, printLine, summary, printStderr } from '../output.js'
+import { notice, onInterrupt, printStderr } from '../output.js'
 import type { CsvOptions } from '../records/csv-rows.js'
+import { Deliveries, type DeliveryOptions } from '../records/deliveries.js'
+import type { ValueEncoder } from '../records/encode/value-encoder.js'
 import type { InputFormat } from '../records/formats.js'
 import { showInputProgress } from '../records/input-progress.js'
 import { Pace } from '../records/pace.js'
-import { NumberRanges } from '../records/number-ranges.js'
-import { readRecords, type SourceOptions } from '../records/record-source.js'
-import { jsonText } from '#core/base/text/safe-text.js'
-import { countText } from '#core/base/text/quantities.js'
+import { readRecords, type RecordTaker, type SourceOptions } from '../records/record-source.js'
+import { RejectsFile } from '../records/rejects-file.js'
 import { requireTopic, withClient } from '../with-client.js'
 
-export interface ProduceOptions extends CsvOptions {
+export interface ProduceOptions extends CsvOptions, DeliveryOptions {
   readonly format: InputFormat
   readonly encoding?: string
   readonly raw?: boolean
@@ -32,37 +32,15 @@ export interface ProduceOptions extends CsvOptions {
   readonly nullIfEmpty?: boolean
   readonly partition?: number
   readonly ignorePartition?: boolean
-  readonly acks: -1 | 0 | 1
   readonly timeout: number
   readonly compression: NonNullable<ProducerOptions['compression']>
   readonly rate?: number
-  readonly verbose?: boolean
-  readonly quiet?: boolean
+  readonly encode?: boolean
+  readonly message?: string
+  readonly rejects?: string
 }
 
 const defaultTimeoutSeconds = 120
-
-/** Counts the outcomes of the records. */
-class DeliveryCounts {
-  deliveredCount = 0
-  /** The highest record number that has been acknowledged or has failed. */
-  lastNumber = 0
-  firstError: StreamBusError | undefined
-  readonly failed = new NumberRanges()
-  readonly partitions = new Set<number>()
-
-  delivered({ partition }: RecordMetadata, number: number): void {
-    this.lastNumber = Math.max(this.lastNumber, number)
-    this.deliveredCount++
-    this.partitions.add(partition)
-  }
-
-  fail(number: number, error: unknown): void {
-    this.lastNumber = Math.max(this.lastNumber, number)
-    this.failed.add(number)
-    this.firstError ??= StreamBusError.from(error)
-  }
-}
 
 /** Resolves with the exit code; throws when any record was not acknowledged. */
 export async function produce(
@@ -73,28 +51,31 @@ export async function produce(
 ): Promise<number> {
   const source = sourceOf(topic, options)
   const input = openInput(path, topic, invocation.typed)
-  const counts = new DeliveryCounts()
+  const deliveries = new Deliveries(invocation, options)
+  const inputPath = input === process.stdin ? undefined : path
+  if (options.rejects !== undefined) deliveries.rejects = new RejectsFile(options.rejects, inputPath)
   const isPrinting = options.verbose === true && process.stdout.isTTY
   const endProgress =
     options.quiet || invocation.isJson || isPrinting || source.format === 'raw'
       ? undefined
-      : showInputProgress(input === process.stdin ? undefined : path, () => counts.lastNumber)
+      : showInputProgress(inputPath, () => deliveries.lastNumber)
   try {
     await withClient(
       invocation,
-      (client) => produceAll(invocation, client, input, source, options, counts),
+      (client) => produceAll(invocation, client, input, source, options, deliveries),
       (error) => {
-        counts.firstError ??= error
+        deliveries.breakOff(error)
         input.destroy()
       },
     )
   } finally {
     endProgress?.()
-    const { deliveredCount, failed } = counts
+    const { deliveredCount, failed } = deliveries
     // Skip the summary if nothing was read because the topic or the broker is missing.
-    if (deliveredCount > 0 || failed.count > 0 || input.readableEnded) printSummary(invocation, topic, options, counts)
+    if (deliveredCount > 0 || failed.count > 0 || input.readableEnded) deliveries.printSummary(topic)
+    deliveries.rejects?.close()
   }
-  if (counts.firstError !== undefined) throw explained(counts.firstError, source)
+  if (deliveries.error !== undefined) throw explained(deliveries.error, source)
   return ExitCode.done
 }
 
@@ -115,6 +96,7 @@ const formatOptions: readonly (readonly [
   ['keySeparator', '--key-separator', ['lines'], 'Use --key instead, or --key-column for CSV.'],
   ['encoding', '--encoding', ['lines', 'ndjson', 'csv'], 'Leave it out: raw input is never converted.'],
   ['nullIfEmpty', '--null-if-empty', ['lines', 'raw', 'ndjson'], 'Leave it out: a row is never an empty value.'],
+  ['rejects', '--rejects', ['lines', 'ndjson', 'csv'], 'Leave it out: raw input is one record.'],
   ['keyColumn', '--key-column', ['csv'], 'Add --format csv.'],
   ['separator', '--separator', ['csv'], 'Add --format csv, or use -k to split lines into key and value.'],
   ['columns', '--columns', ['csv'], 'Add --format csv.'],
@@ -127,6 +109,9 @@ function sourceOf(topic: string, options: ProduceOptions): SourceOptions {
     if (options[name] === undefined || formats.includes(format)) continue
     const message = `${flag} needs --format ${formats.join(' or ')}, but the format is ${format}`
     throw new StreamBusError('USAGE', message, { remedy })
+  }
+  if (options.rejects !== undefined && options.acks === 0) {
+    throw new StreamBusError('USAGE', '--rejects needs answers, but --acks is 0', { remedy: 'Leave out --acks.' })
   }
   const { key, keySeparator, header: headers = [], columns = [] } = options
   refuseReplacedBytes([key, keySeparator, ...headers.flat(), ...columns])
@@ -177,10 +162,11 @@ async function produceAll(
   input: Readable,
   source: SourceOptions,
   options: ProduceOptions,
-  counts: DeliveryCounts,
+  deliveries: Deliveries,
 ): Promise<void> {
   const { topic } = source
   await requireTopic(invocation, client, topic)
+  const encoder = await encoderFor(invocation, client, source, options)
   const producer = client.producer({
     acks: options.acks,
     lingerMs: 5,
@@ -194,15 +180,24 @@ async function produceAll(
   }
   const stopListening = onInterrupt(() => input.destroy())
   const pace = options.rate === undefined ? undefined : new Pace(options.rate)
-  const report = options.verbose ? reporter(invocation) : undefined
+  const taker: RecordTaker = {
+    record(given, from) {
+      const number = deliveries.begin(from)
+      let record = given
+      try {
+        if (encoder !== undefined) record = encoded(given, encoder)
+      } catch (error) {
+        deliveries.fail(number, error)
+        return undefined
+      }
+      if (pace === undefined) return send(producer, record, number, deliveries)
+      return pace.next().then(() => send(producer, record, number, deliveries))
+    },
+    unreadable: deliveries.rejects && ((error, from) => deliveries.fail(deliveries.begin(from), error)),
+    chunk: () => producer.ready(),
+  }
   try {
-    const isCutOff = await readRecords(input, source, {
-      record: (record, number) => {
-        if (pace === undefined) return send(producer, record, number, counts, report)
-        return pace.next().then(() => send(producer, record, number, counts, report))
-      },
-      chunk: () => producer.ready(),
-    })
+    const isCutOff = await readRecords(input, { ...source, encoder }, taker)
     if (isCutOff) notice(invocation, 'the last line was not complete, and was not sent')
   } finally {
     stopListening()
@@ -240,58 +235,38 @@ const invitations: Readonly<Record<InputFormat, string>> = {
   csv: 'each row after the header is a record',
 }
 
-/** Reports each record's outcome, for -v. */
-interface Reporter {
-  delivered(metadata: RecordMetadata, number: number): void
-  failed(number: number, error: StreamBusError): void
-}
-
 /** Never rejects: failures are counted. */
-function send(
-  producer: Producer,
-  record: ProducerRecord,
-  number: number,
-  counts: DeliveryCounts,
-  report: Reporter | undefined,
-): undefined {
+function send(producer: Producer, record: ProducerRecord, number: number, deliveries: Deliveries): undefined {
   producer.send(record).then(
-    (metadata) => {
-      counts.delivered(metadata, number)
-      report?.delivered(metadata, number)
-    },
-    (error: unknown) => {
-      counts.fail(number, error)
-      report?.failed(number, StreamBusError.from(error))
-    },
+    (metadata) => deliveries.delivered(metadata, number),
+    (error: unknown) => deliveries.fail(number, error),
   )
 }
 
-function reporter(invocation: Invocation): Reporter {
-  return {
-    delivered: ({ topic, partition, offset }, number) => {
-      if (invocation.isJson) printLine(jsonText({ topic, partition, offset, record: number }))
-      else printLine(`partition ${partition} offset ${offset}`)
-    },
-    failed: (number, { message }) => notice(invocation, `record ${number} was NOT acknowledged: ${message}`),
+/** CSV can fill a topic that checks its values only with the schema's types, so it needs no --encode there. */
+async function encoderFor(
+  invocation: Invocation,
+  client: Client,
+  { topic, format }: SourceOptions,
+  { encode: isAsked = false, message }: ProduceOptions,
+): Promise<ValueEncoder | undefined> {
+  const validation = format === 'csv' && !isAsked ? await validationOf(client, topic) : 'none'
+  if (!isAsked && validation === 'none') return undefined
+  const { loadEncoder } = await import('../records/encode/topic-schema.js')
+  return loadEncoder(invocation, client, { topic, isAsked, takesPlainJson: validation === 'value', message })
+}
+
+async function validationOf(client: Client, topic: string): Promise<string> {
+  try {
+    return (await client.admin().describeTopic(topic)).configs['schema.validation'] ?? 'none'
+  } catch (error) {
+    // A token may have the right to write without the right to see settings.
+    if (StreamBusError.from(error).name === 'TOPIC_AUTHORIZATION_FAILED') return 'none'
+    throw error
   }
 }
 
-function printSummary(
-  invocation: Invocation,
-  topic: string,
-  { acks, quiet }: ProduceOptions,
-  { deliveredCount, failed, partitions }: DeliveryCounts,
-): void {
-  if (quiet && failed.count === 0) return
-  const what = acks === 0 ? 'sent without waiting for answers' : 'acknowledged'
-  const where = `in ${countOf(partitions.size, 'partition')}`
-  const missing = failed.count === 0 ? '' : `; ${countText(failed.count)} NOT ${what}: record ${failed.text()}`
-  summary(invocation, `${topic}: ${countOf(deliveredCount, 'record')} ${what} ${where}${missing}`, {
-    topic,
-    acknowledged: acks === 0 ? 0 : deliveredCount,
-    sent: deliveredCount,
-    failed: failed.count,
-    ...(failed.count === 0 ? {} : { failedRecords: failed.text() }),
-    partitions: [...partitions].sort((a, b) => a - b),
-  })
+/** Throws INVALID_RECORD. A tombstone has no schema. */
+function encoded(record: ProducerRecord, encoder: ValueEncoder): ProducerRecord {
+  return record.value === null ? record : { ...record, value: encoder.encode(record.value as Buffer) }
 }

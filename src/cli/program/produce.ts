@@ -36,6 +36,11 @@ export function addProduce(program: Command, environment: CliEnvironment): void 
     .option('--key <TEXT>', 'use this key; with ndjson and csv, for records without one')
     .option('-H, --header <NAME=VALUE>', 'add this header; may be repeated', collectHeaders)
     .option('-Z, --null-if-empty', 'send empty values as null (tombstones)')
+    .optionsGroup('Schema:')
+    .option('--encode', 'take values as JSON, and encode them with the latest schema of TOPIC-value')
+    .addOption(
+      new Option('--message <NAME>', 'encode as this Protobuf message (default: the first)').implies({ encode: true }),
+    )
     .optionsGroup('CSV:')
     .option('--key-column <NAME>', 'use the cell in this column as the key')
     .option('--separator <CHAR>', 'the character between cells, or tab (default: detected)', asSeparator)
@@ -57,11 +62,13 @@ export function addProduce(program: Command, environment: CliEnvironment): void 
     .option('--rate <N>', 'send at most N records a second', asRate)
     .optionsGroup('Output:')
     .option('-v, --verbose', 'print the partition and offset of each record')
+    .option('--rejects <FILE>', 'write the lines that are not stored to this file, and go on after unreadable ones')
     .option('-q, --quiet', 'print no summary, only failures')
   examples(command, environment, [
     ['produce orders < orders.txt'],
     ["produce orders -k ':' -v", 'the line a:1 becomes key a, value 1'],
     ['produce orders orders.csv --format csv --key-column id'],
+    ['produce orders orders.jsonl --encode --rejects refused.jsonl'],
     ['produce images --key logo -H type=png --raw logo.png'],
     [
       'consume orders --until-end --json | PROGRAM produce copy --format ndjson',

@@ -1,14 +1,16 @@
 /**
- * Turns rows of CSV into records: each value is a JSON object with the cells as strings, in the order of the columns.
+ * Turns rows of CSV into records: each value is a JSON object with the cells in the order of the columns. They
+ * are strings, unless a schema gives them a type.
  * Runs on: main. Touches: the bytes it is given.
  */
 import { isUtf8 } from 'node:buffer'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { visibleInLine } from '#core/base/text/safe-text.js'
-import type { ProducerRecord } from '#src/client/index.js'
 import { countOf } from '../output.js'
 import { CsvRows, invalidRow, type Row } from './csv-rows.js'
+import { cellJson, type CellKinds } from './encode/cell-json.js'
 import { notUtf8 } from './record-json.js'
-import type { RecordParser, SourceOptions } from './record-source.js'
+import type { Parsed, RecordParser, SourceOptions } from './record-source.js'
 
 const titleHint = 'If a title comes before the header row, add --skip-lines N.'
 const renameHint = 'Change the header row, or replace it: --skip-lines 1 --columns a,b,c.'
@@ -19,7 +21,10 @@ export class CsvRecords implements RecordParser {
   private readonly rows: CsvRows
   /** For each column, its name in JSON and a colon; empty if it has no name. Undefined until the header is read. */
   private labels: readonly string[] | undefined
+  private kinds: readonly CellKinds[] | undefined
   private keyIndex = -1
+  private header: Row | undefined
+  private row: Row | undefined
 
   constructor(options: SourceOptions) {
     this.options = options
@@ -30,22 +35,42 @@ export class CsvRecords implements RecordParser {
     return this.rows.isInsideRow
   }
 
-  async read(chunk: Buffer, isLast: boolean): Promise<Iterable<ProducerRecord>> {
+  get line(): Uint8Array {
+    return bytesOf(this.row!)
+  }
+
+  get head(): Uint8Array | undefined {
+    return this.header && bytesOf(this.header)
+  }
+
+  async read(chunk: Buffer, isLast: boolean): Promise<Iterable<Parsed>> {
     return this.recordsOf(await this.rows.read(chunk, isLast))
   }
 
-  private *recordsOf(rows: Iterable<Row>): Generator<ProducerRecord> {
-    const { topic, columns, headers, partition } = this.options
+  private *recordsOf(rows: Iterable<Row>): Generator<Parsed> {
+    const { columns } = this.options
     for (const row of rows) {
       if (this.labels === undefined) {
         this.labels = this.labelsOf(columns ?? row.cells.map((cell) => checked(cell, row).toString().trim()), row.line)
-        if (columns === undefined) continue
+        if (columns === undefined) {
+          this.header = row
+          continue
+        }
       }
-      const value = valueOf(row, this.labels)
-      const cell = this.keyIndex < 0 ? '' : row.cells[this.keyIndex]!
-      const key = cell === '' ? this.options.key : Buffer.from(cell, 'latin1')
       this.lineNumber = row.line
-      yield { topic, key, value, headers, partition }
+      this.row = row
+      yield this.recordOf(row, this.labels)
+    }
+  }
+
+  private recordOf(row: Row, labels: readonly string[]): Parsed {
+    const { topic, headers, partition } = this.options
+    try {
+      const value = valueOf(row, labels, this.kinds)
+      const cell = this.keyIndex < 0 ? '' : row.cells[this.keyIndex]!
+      return { topic, key: cell === '' ? this.options.key : Buffer.from(cell, 'latin1'), value, headers, partition }
+    } catch (error) {
+      return StreamBusError.from(error)
     }
   }
 
@@ -61,6 +86,8 @@ export class CsvRecords implements RecordParser {
       const remedy = `Give --key-column one of ${[...seen].slice(0, 30).map(shown).join(', ')}. ${titleHint}`
       throw invalidRow(line, `there is no column ${shown(keyColumn)}`, remedy)
     }
+    const { encoder } = this.options
+    this.kinds = encoder && names.map((name) => encoder.kindsOf(name))
     return names.map((name) => (name === '' ? '' : `${Buffer.from(JSON.stringify(name)).toString('latin1')}:`))
   }
 }
@@ -72,15 +99,17 @@ function indexOf(wanted: string, names: readonly string[]): number {
 }
 
 /** Omits the empty cells without a heading that spreadsheets add. */
-function valueOf(row: Row, labels: readonly string[]): Buffer {
+function valueOf(row: Row, labels: readonly string[], kinds: readonly CellKinds[] | undefined): Buffer {
   const { cells, line } = row
   if (cells.length !== labels.length) checkLength(row, labels)
   let fields = ''
   for (let index = 0; index < labels.length; index++) {
     const label = labels[index]!
     const cell = cells[index] ?? ''
-    if (label !== '') fields += `${fields === '' ? '' : ','}${label}${JSON.stringify(cell)}`
-    else if (cell !== '') {
+    if (label !== '') {
+      const json = kinds === undefined ? JSON.stringify(cell) : cellJson(cell, kinds[index]!)
+      if (json !== undefined) fields += `${fields === '' ? '' : ','}${label}${json}`
+    } else if (cell !== '') {
       throw invalidRow(line, `column ${index + 1} has a value, but no name`, `${renameHint} ${titleHint}`)
     }
   }
@@ -96,6 +125,10 @@ function checkLength({ cells, line }: Row, labels: readonly string[]): void {
       ? 'Put quotes around a cell that holds the separator, or name another one with --separator.'
       : 'Give the row a cell for each column, even an empty one.'
   throw invalidRow(line, what, `${advice} ${titleHint}`)
+}
+
+function bytesOf({ raw }: Row): Buffer {
+  return Buffer.from(raw.replace(/\r?\n$|\r$/, ''), 'latin1')
 }
 
 function checked(text: string, { line }: Row): Buffer {

@@ -20,6 +20,8 @@ export interface Row {
   readonly cells: readonly string[]
   /** The line on which the row starts, counted from 1. */
   readonly line: number
+  /** The row as it was written. */
+  readonly raw: string
 }
 
 const usualSeparators = [',', ';', '\t', '|']
@@ -174,7 +176,7 @@ class RowParser {
       }
       this.line += raw.match(lineEnd)?.length ?? 0
       const isEmpty = cells.length === 1 ? /^[ \t]*$/.test(cells[0]!) : cells.every((cell) => cell === '')
-      if (!isEmpty) yield { cells, line }
+      if (!isEmpty) yield { cells, line, raw }
     }
     if (error instanceof CsvError && error.code === 'CSV_QUOTE_NOT_CLOSED') {
       throw invalidRow(this.line, 'a quote is never closed', quoteRemedy)

@@ -2,18 +2,30 @@
  * A JSON value that keeps its text, so that nothing is rounded or spelled differently when it is stored.
  * Runs on: main. Touches: the bytes it is given.
  */
+import { isUtf8 } from 'node:buffer'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { closeBrace, closeBracket, JsonScanner, openBrace, openBracket } from '#core/base/text/json-scanner.js'
 import { visibleInLine } from '#core/base/text/safe-text.js'
 
 const maxLevels = 100_000
 const scanner = new JsonScanner(maxLevels)
+const space = 32
 const quote = 34
 const backslash = 92
 /** Only null begins with this letter. */
 const letterN = 110
 
 export type JsonField = readonly [name: string, value: JsonPart]
+
+/** Returns the one value in the bytes, without the white space around it. Throws INVALID_RECORD. */
+export function wholeJson(bytes: Buffer): JsonPart {
+  if (!isUtf8(bytes)) throw new StreamBusError('INVALID_RECORD', 'it is not UTF-8')
+  new JsonPart(bytes, 0, bytes.length).check()
+  let [start, end] = [0, bytes.length]
+  while (bytes[start]! <= space) start++
+  while (bytes[end - 1]! <= space) end--
+  return new JsonPart(bytes, start, end)
+}
 
 export class JsonPart {
   private readonly line: Buffer

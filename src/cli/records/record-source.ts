@@ -12,6 +12,7 @@ import type { ProducerRecord } from '#src/client/index.js'
 import type { HeaderArgument } from '../arguments.js'
 import { LineSplitter } from '../lines.js'
 import type { CsvOptions } from './csv-rows.js'
+import type { ValueEncoder } from './encode/value-encoder.js'
 import type { InputFormat } from './formats.js'
 import { parseRecordJson } from './record-json.js'
 import { bufferOf } from './value-format.js'
@@ -29,23 +30,40 @@ export interface SourceOptions extends CsvOptions {
   readonly nullIfEmpty: boolean
   /** Ignores the partition in a line of JSON. */
   readonly ignorePartition: boolean
+  /** The topic's schema, if values are written for it. */
+  readonly encoder?: ValueEncoder | undefined
 }
 
 const maxRecordBytes = inputLimits.lineBytes
 const carriageReturn = 13
+const space = 32
+
+/** A record, or why its line can't be read. The error's message begins with the line's number. */
+export type Parsed = ProducerRecord | StreamBusError
+
+/** Valid only during the call that gets it. */
+export interface InputLine {
+  /** It counts from 1. */
+  readonly lineNumber: number
+  /** The line or row as it was written, without its last line feed. */
+  readonly line: Uint8Array
+  /** The header row, if there is one. */
+  readonly head?: Uint8Array | undefined
+}
 
 export interface RecordTaker {
-  /** `number` counts from 1. A returned promise is awaited. */
-  record(record: ProducerRecord, number: number): Promise<void> | undefined
+  /** A returned promise is awaited. */
+  record(record: ProducerRecord, from: InputLine): Promise<void> | undefined
+  /** Without it, a line that can't be read ends the input. */
+  readonly unreadable?: ((error: StreamBusError, from: InputLine) => void) | undefined
   /** Awaited after the records of each input chunk, because an await per record would take as long as sending it. */
   chunk(): Promise<void>
 }
 
-/** Parses chunks of UTF-8 into records. It yields the records before an invalid line, and then throws. */
-export interface RecordParser {
-  read(chunk: Buffer, isLast: boolean): Iterable<ProducerRecord> | Promise<Iterable<ProducerRecord>>
-  /** The line of the record that was yielded last. */
-  readonly lineNumber: number
+/** Parses chunks of UTF-8 into records. As an InputLine, it describes what it has yielded last. */
+export interface RecordParser extends InputLine {
+  /** Iterating throws where the rest of the input can't be split into lines or rows. */
+  read(chunk: Buffer, isLast: boolean): Iterable<Parsed> | Promise<Iterable<Parsed>>
   readonly isInsideLine: boolean
 }
 
@@ -54,7 +72,7 @@ export async function readRecords(input: Readable, options: SourceOptions, taker
   const { format, encoding } = options
   if (format === 'raw') {
     const value = await readWhole(input)
-    await taker.record(plainRecord(value, options), 1)
+    await taker.record(plainRecord(value, options), { lineNumber: 1, line: value })
     return false
   }
   const parser = format === 'csv' ? await csvParser(options) : new LineParser(options)
@@ -64,8 +82,13 @@ export async function readRecords(input: Readable, options: SourceOptions, taker
   const take = async (chunk: Buffer, isLast: boolean) => {
     const utf8 = text === undefined ? chunk : utf8Of(text, chunk, isLast)
     for (const record of await parser.read(utf8, isLast)) {
+      if (record instanceof StreamBusError) {
+        if (taker.unreadable === undefined) throw record
+        taker.unreadable(record, parser)
+        continue
+      }
       lastNumber = parser.lineNumber
-      const wait = taker.record(record, lastNumber)
+      const wait = taker.record(record, parser)
       if (wait !== undefined) await wait
     }
     await taker.chunk()
@@ -104,6 +127,7 @@ async function csvParser(options: SourceOptions): Promise<RecordParser> {
 
 class LineParser implements RecordParser {
   lineNumber = 0
+  line: Uint8Array = new Uint8Array()
   private readonly options: SourceOptions
   private readonly splitter = new LineSplitter(maxRecordBytes)
 
@@ -115,19 +139,28 @@ class LineParser implements RecordParser {
     return this.splitter.isInsideLine
   }
 
-  *read(chunk: Buffer, isLast: boolean): Generator<ProducerRecord> {
+  *read(chunk: Buffer, isLast: boolean): Generator<Parsed> {
     const { options, splitter } = this
-    const makeRecord = options.format === 'ndjson' ? jsonRecord : lineRecord
     const isText = options.encoding !== 'binary'
     for (const whole of splitter.push(chunk)) {
       const line = isText && whole[whole.length - 1] === carriageReturn ? whole.subarray(0, -1) : whole
-      const record = makeRecord(line, ++this.lineNumber, options)
+      const record = this.recordOf(line, whole)
       if (record !== undefined) yield record
     }
     for (const line of isLast ? splitter.finish() : []) {
       if (isText && this.lineNumber === 0) refuseBareReturns(line)
-      const record = makeRecord(line, ++this.lineNumber, options)
+      const record = this.recordOf(line, line)
       if (record !== undefined) yield record
+    }
+  }
+
+  private recordOf(line: Buffer, whole: Buffer): Parsed | undefined {
+    const { options } = this
+    this.line = whole
+    try {
+      return (options.format === 'ndjson' ? jsonRecord : lineRecord)(line, ++this.lineNumber, options)
+    } catch (error) {
+      return StreamBusError.from(error)
     }
   }
 }
@@ -167,7 +200,11 @@ async function readWhole(input: Readable): Promise<Buffer> {
 
 function lineRecord(line: Buffer, number: number, options: SourceOptions): ProducerRecord | undefined {
   const { keySeparator } = options
-  if (keySeparator === undefined) return plainRecord(line, options)
+  if (keySeparator === undefined) {
+    // A blank line is no JSON.
+    const isSkipped = options.encoder !== undefined && !options.nullIfEmpty && line.every((byte) => byte <= space)
+    return isSkipped ? undefined : plainRecord(line, options)
+  }
   const at = line.indexOf(keySeparator)
   if (at < 0) {
     // A blank line has neither a key nor a value.

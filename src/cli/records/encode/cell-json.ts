@@ -1,0 +1,42 @@
+/**
+ * Writes a cell of CSV as the JSON type that its column has in a schema. Digits are copied, never converted.
+ * Runs on: main. Touches: nothing.
+ */
+import { JsonPart } from '../json-part.js'
+
+/** `text` takes any string. `symbol` takes only some, such as those of an enum. `nested` is an object or an array. */
+export type CellKind = 'text' | 'symbol' | 'number' | 'boolean' | 'null' | 'nested'
+export type CellKinds = ReadonlySet<CellKind>
+
+const booleans = new Map([
+  ['true', 'true'],
+  ['false', 'false'],
+  ['1', 'true'],
+  ['0', 'false'],
+])
+
+/**
+ * Cell and result have one character for each byte. Returns undefined to leave the field out. A cell that fits no
+ * kind stays a string, so that the schema's error shows it.
+ */
+export function cellJson(cell: string, kinds: CellKinds): string | undefined {
+  if (kinds.size === 0 || kinds.has('text')) return JSON.stringify(cell)
+  const word = cell.replace(/^[ \t]+|[ \t]+$/g, '')
+  if (word === '') return kinds.has('null') ? 'null' : undefined
+  const number = kinds.has('number') ? /^(?:\+|(-))?(?=\.?\d)0*(\d*)(?:\.(\d*))?(e[+-]?\d+)?$/i.exec(word) : null
+  if (number !== null) {
+    const [, sign = '', whole, fraction, exponent = ''] = number
+    return `${sign}${whole || '0'}${fraction ? `.${fraction}` : ''}${exponent}`
+  }
+  if (kinds.has('nested') && /^[[{]/.test(word) && isJson(word)) return word
+  return (kinds.has('boolean') ? booleans.get(word.toLowerCase()) : undefined) ?? JSON.stringify(cell)
+}
+
+function isJson(text: string): boolean {
+  try {
+    new JsonPart(Buffer.from(text, 'latin1'), 0, text.length).check()
+    return true
+  } catch {
+    return false
+  }
+}
