@@ -130,6 +130,9 @@ async function checkSubpaths(around) {
   }
   const absWorkingDir = around.project('streambus-client').folder
   buildSync({ absWorkingDir, entryPoints: ['streambus-client/schemas'], bundle: true, format: 'esm', write: false })
+  // A page that imports the broker's package gets the client. The broker itself would need modules of Node.js.
+  const stdin = { contents: "export { connect } from 'streambus'", resolveDir: around.project('streambus').folder }
+  buildSync({ stdin, platform: 'browser', bundle: true, format: 'esm', write: false })
 }
 
 /** The first JavaScript of the package's page, as it is printed but for the address. */
