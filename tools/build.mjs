@@ -100,7 +100,7 @@ const errorTableWithout = (errors, remedies) => ({
   name: 'small-error-table',
   setup(setup) {
     setup.onLoad({ filter: /errors\/error-table\.ts$/ }, ({ path }) => {
-      const meaning = /(: row\(-?\d+, (?:true|false), )\d+(,\s*)'(?:[^'\\]|\\.)*'/g
+      const meaning = /(: row\(-?\d+, (?:true|false), )\d+(,\s*)(?:'(?:[^'\\]|\\.)*'(?:\s*\+\s*)?)+/g
       const source = readFileSync(path, 'utf8')
       const rowCount = source.match(/: row\(/g).length
       if (source.match(meaning)?.length !== rowCount) throw new Error(`${path}: a row has another form than expected`)
@@ -110,6 +110,11 @@ const errorTableWithout = (errors, remedies) => ({
         .replace(rowsOf(errors), '')
         .replace(meaning, "$10$2''")
         .replace(rowsOf(remedies), withoutRemedy)
+        .replace(/(: row\(-?\d+, (?:true|false)), 0,\s*''(?:, ''(?=\)))?/g, '$1')
+        .replace(
+          /^function row\([^]*?^\}/m,
+          "const row = (code, retriable, remedy = '') => ({ code, retriable, meaning: '', remedy })",
+        )
       return { contents, loader: 'ts' }
     })
   },
@@ -212,6 +217,8 @@ const sharedNames = [
   'loadTransactions isAtEarliest hadIdentity creditDue clusterChanged beginOneway workDone whenStarted topicFound',
   'removeSubscription removeSlot refusedForSize refusedForSequence refusedForNow partitionUnknown nextToSend sealFull',
   'needsIdentity mustSendBefore forgetAll continueAt closeWhole batchSealed addFailed waitBeforeRetry workOnSeveral',
+  'isFullFor hasSpaceFor isHeldUp setIdentity takeOut failAll sealAll addSlot firstIndex',
+  'isTokenRenewable isInCluster connectAtMs addSubscription isAsked stopReason readKeyAndValue',
 ].flatMap((line) => line.split(' '))
 const shortNames = {
   mangleProps: new RegExp(`${markedName.source}|^(${sharedNames.join('|')})$`),

@@ -6,12 +6,16 @@ import { readFileSync } from 'node:fs'
 
 export const markedName = /\$$/
 
+/** Only the console.log of Node.js calls these methods, so the plugin leaves them out. */
+const inspectMethod = /^ {2}\[inspect\]\([^]*?^ {2}\}\n/gm
+
 /** @type {import('esbuild').Plugin} */
 export const markPrivateNames = {
   name: 'mark-private-names',
   setup(setup) {
     setup.onLoad({ filter: /\.ts$/ }, ({ path }) => {
-      const contents = readFileSync(path, 'utf8').replace(/^(?:export )?class [^]*?^\}/gm, withMarks)
+      const source = readFileSync(path, 'utf8').replace(inspectMethod, '')
+      const contents = source.replace(/^(?:export )?class [^]*?^\}/gm, withMarks)
       return { contents, loader: 'ts' }
     })
   },
@@ -24,7 +28,7 @@ export const markPrivateNames = {
  */
 function withMarks(source) {
   const declared = /(?<=^ {2}private (?:readonly |async )?)(?!constructor\b)\w+(?=[:?(<]| =)/gm
-  const destructured = /(?<=const \{)[\w\s,:]+(?=\} = this\b(?!\.))/g
+  const destructured = /(?<=(?:const|let) \{)[\w\s,:]+(?=\} = this\b(?!\.))/g
   if (source.match(destructured)?.length !== source.match(/\} = this\b(?!\.)/g)?.length) return source
   const isOfOthers = (name) => new RegExp(String.raw`(?<!\bthis)\.${name}\b`).test(source)
   const names = (source.match(declared) ?? []).filter((name) => !isOfOthers(name))
