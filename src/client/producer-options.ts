@@ -66,7 +66,7 @@ export interface ProducerOptions {
    * Records without a key fill a batch for one partition, then one for the next.
    */
   readonly partitioner?: Partitioner | undefined
-  /** Called once for each batch, when it is acknowledged or has failed. */
+  /** Called when a batch is acknowledged or has failed. A record that the broker refuses gets a call of its own. */
   readonly onDelivery?: ((report: DeliveryReport) => void) | undefined
   /**
    * Called when the broker temporarily refuses a batch, for example because its disk is full. The producer retries the

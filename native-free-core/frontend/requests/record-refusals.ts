@@ -34,7 +34,7 @@ export function timeLimitsOf({ configs }: TopicImage): TimeLimits | undefined {
   return limits
 }
 
-/** `answer` and `detail` are a shard's, as in batch-refusal.ts. `indexes` are the bad records, if it has listed them. */
+/** `answer` and `detail` are a shard's, as in batch-refusal.ts. `indexes` are the bad records, if known. */
 export function refusedRecordsOf(
   topic: TopicImage | undefined,
   answer: number,

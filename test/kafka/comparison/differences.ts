@@ -189,7 +189,7 @@ export const differences: readonly Difference[] = [
     subject: 'Details of answers',
     behaviour:
       'The fields beside an error code, the numbers of group and producer epochs, and the times of markers and ' +
-      'duplicates may differ. A refused batch has a message and no `record_errors`.',
+      'duplicates may differ. `record_errors` names up to 1,000 records that break the same rule.',
     reason: 'Clients act on the code, and only compare epochs.',
     lines: [
       / beside an error: /,

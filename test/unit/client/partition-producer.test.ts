@@ -116,7 +116,7 @@ describe('PartitionProducer', () => {
     add()
     add()
     const [first, second, third] = sendAll() as [ProduceBatch, ProduceBatch, ProduceBatch]
-    producer.refused(first, tooLarge, 0, 0)
+    producer.refused(first, new StreamBusError('TOPIC_AUTHORIZATION_FAILED', 'no right'), 0, 0)
     producer.refused(second, outOfOrder, 0, 0)
     expect(producer.needsIdentity, 'while one is in flight').to.equal(false)
     producer.refused(third, outOfOrder, 0, 0)
@@ -127,6 +127,17 @@ describe('PartitionProducer', () => {
       expect(new RecordBatchView(batch!.bytes!)).to.include({ producerId: 8, baseSequence: sequence })
       producer.acknowledged(batch!, sequence)
     }
+  })
+
+  it('gives the numbers of a record that is too large to the batches behind it', () => {
+    const { producer, add, sendAll } = setUp()
+    producer.setIdentity(identity)
+    add()
+    add()
+    const [first, second] = sendAll() as [ProduceBatch, ProduceBatch]
+    producer.refused(first, tooLarge, 0, 0)
+    producer.refused(second, outOfOrder, 0, 0)
+    expect(new RecordBatchView(sendAll()[0]!.bytes!)).to.include({ producerId: 7, baseSequence: 0 })
   })
 
   it('counts a batch that the broker had long ago as delivered', () => {
