@@ -36,6 +36,18 @@ describe('gRPC in a cluster', () => {
     expect(await retried(() => clients[1]!.read(topic))).to.have.length(15)
   })
 
+  it('names the bad records at every broker, also at those that forward the batch', async () => {
+    await clients[0]!.ask('CreateTopic', { name: 'table', partitions: 1, configs: { 'cleanup.policy': 'compact' } })
+    const append = { number: 0, partitionCount: 1, records: [{}, { key: 'a' }, {}] }
+    for (const client of clients) {
+      await until(async () => (await failureOf(client.read('table'))).status === 0)
+      const [, { resend }] = await retried(() =>
+        client.all('Produce', { open: { topic: 'table', canResend: true } }, { append }),
+      )
+      expect(resend.refusals.map(({ index }) => index)).to.deep.equal([0, 2])
+    }
+  })
+
   it('asks for a retry if the client knows of more partitions than the broker', async () => {
     const [client] = clients
     const { topicId } = await retried(() => client.ask('DescribeTopic', { name: topic }))

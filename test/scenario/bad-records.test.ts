@@ -25,7 +25,7 @@ const good = (n: number) => ({ key: `${n}`, value: `{"n":${n}}` })
 /** Each makes record `n` bad, and says what its error must be. */
 const faults: ((n: number, random: Random) => [Partial<ProducerRecord>, name: string, words: string])[] = [
   (n) => [{ value: `{"n":-${n + 1}}` }, 'INVALID_RECORD', `n: -${n + 1} is less`],
-  () => [{ key: null }, 'INVALID_RECORD', 'the record has no key'],
+  () => [{ key: null }, 'INVALID_RECORD', 'the record is without a key'],
   (n) => [{ timestampMs: Date.now() + dayMs + n }, 'INVALID_TIMESTAMP', "the record's timestamp"],
   (n) => [{ timestampMs: n }, 'INVALID_TIMESTAMP', "the record's timestamp"],
   (_, random) => [{ value: `{"pad":"${random.hex(70_000)}"}` }, 'MESSAGE_TOO_LARGE', 'a record of'],
@@ -164,6 +164,19 @@ describe('a bad record', () => {
         .all('Produce', { open: { topic } }, append(0, ['a', undefined]))
         .catch((error) => error)
       expect(failure).to.include({ status: 3, name: 'INVALID_RECORD' })
+    })
+
+    it('fails alone if it exceeds a limit that was lowered during the call', async () => {
+      const topic = await newTopic(1, {})
+      const call = grpc.open('Produce', { open: { topic, canResend: true } })
+      await call.take('opened')
+      await client.admin().alterTopicConfig(topic, { 'max.message.bytes': 1024 })
+      const keys = ['a', 'x'.repeat(600), 'b']
+      const { skips, refusals } = await call.send(append(0, keys)).take('resend')
+      expect(refusals).to.have.length(1)
+      expect(refusals[0]).to.nested.include({ index: 1, 'problem.name': 'MESSAGE_TOO_LARGE' })
+      expect((await call.send(append(0, keys, skips)).take('appended')).places.offsets).to.deep.equal([0, -1, 1])
+      await call.finish()
     })
 
     it('loses and repeats nothing if it was stored before the rules changed, and the answer was lost', async () => {

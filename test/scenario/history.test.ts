@@ -98,7 +98,7 @@ describe('the history on disk', () => {
       await client.admin().createTopic({ name: 'checked', configs: { 'schema.validation': 'id' } })
       await fetch(`http://127.0.0.1:${broker.port}/v1/topics/checked/records`, { method: 'POST', body: '{}' })
       const refusal = await client.producer().send({ topic: 'checked', value: '{}' }).catch(String)
-      expect(refusal).to.include('record 0 of the batch (counted from 0)')
+      expect(refusal).to.include('the record must fit the subject checked-value')
       const refusedAtMs = Date.now()
       expect(countIn(await historyWith(({ samples }) => samples.at(-2)?.timeMs > refusedAtMs))).to.equal(2)
     } finally {

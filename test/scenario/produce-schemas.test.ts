@@ -140,6 +140,12 @@ describe('produce with a schema', () => {
     ])
   })
 
+  it("doesn't take a spreadsheet's day number for a date", async () => {
+    await topicWith('AVRO', recordOf('Row', { id: 'int', day: { type: 'int', logicalType: 'date' } }))
+    expect(await refusals('--format csv', ['id,day', '1,1970-01-03', '2,45325', '3,2023-02-30'])).to.have.keys(3, 4)
+    expect(await decoded()).to.deep.equal(['{"id":1,"day":2}'])
+  })
+
   it('encodes the chosen Protobuf message with every digit, from JSON and from CSV', async () => {
     const kinds = 'syntax = "proto3"; enum Kind { NEW = 0; OLD = 1; }'
     await new BareRegistry(fixture.broker.port).add('kinds', kinds, { schemaType: 'PROTOBUF' })

@@ -124,6 +124,7 @@ export class Appender {
     if (partitionCount === 0)
       throw invalid(`partition_count is 0; send the ${topic.partitions.length} that you received`)
     requireCurrent(call, topic, partitionCount)
+    append.canResend = this.opening.canResend
     const split = new SplitRecords(call, topic, message, append)
     const stored = this.stored.get(number)
     const [marks, oldest] = [new Map<number, number>(), new Set<SplitBatch>()]
@@ -135,8 +136,8 @@ export class Appender {
       const next = mark - baseSequence + sequenceAfter(baseSequence, builder.recordCount + gapCount)
       batch.identity = { producerId, producerEpoch, isTransactional }
       batch.baseSequence = baseSequence
-      batch.baseOffset = stored?.get(partitionId) ?? -1
-      batch.isSettled ||= stored?.has(partitionId) === true
+      const baseOffset = stored?.get(partitionId)
+      if (baseOffset !== undefined) Object.assign(batch, { baseOffset, isSettled: true, error: undefined })
       if (mark === (this.answeredMarks.get(partitionId) ?? 0)) oldest.add(batch)
       marks.set(partitionId, next)
       this.sentMarks.set(partitionId, next)

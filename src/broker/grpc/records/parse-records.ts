@@ -29,6 +29,8 @@ export interface Append {
   readonly records: SentRecord[]
   /** See refusals.ts. */
   skips?: number[]
+  /** Whether its client can send it again without a bad record. */
+  canResend?: boolean
 }
 
 const maxUint32 = 0xffff_ffff

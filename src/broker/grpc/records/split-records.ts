@@ -30,7 +30,7 @@ export interface SplitBatch {
   error?: StreamBusError
   /** How many of its records are skipped, but keep their sequence numbers. */
   gapCount: number
-  /** Whether it needs no sending: this call has stored it before, or all of its records are skipped. */
+  /** Whether it needs no sending: this call has stored it before, all of its records are skipped, or it is refused. */
   isSettled: boolean
 }
 
@@ -82,7 +82,22 @@ export class SplitRecords {
     const nowMs = trueTimeOr(loop.timeMs())
     if (skipped === undefined) this.partitions.forEach((one, index) => builders[one]!.add(records[index]!, nowMs))
     else this.addUnskipped(records, skipped, nowMs)
-    for (const batch of this.batches) refuseTooLarge(topic, batch)
+    for (const batch of this.batches) {
+      if (batch.builder.sizeBytes > maxMessageBytesOf(topic)) this.refuseTooLarge(topic, batch, append)
+    }
+  }
+
+  /** A client sends a large record alone, unless the topic's limit has just been lowered. */
+  private refuseTooLarge(topic: TopicImage, batch: SplitBatch, { records, canResend }: Append): void {
+    const limit = maxMessageBytesOf(topic)
+    const error = tooLarge(topic, batch, limit)
+    const large = this.indexesIn(batch.partition).flatMap((at, index) => {
+      const sizeBytes = batchHeaderBytes + records[at]!.sizeBytes
+      return sizeBytes > limit ? { index, message: `the record has ${sizeBytes} bytes; the limit is ${limit}` } : []
+    })
+    if (!canResend || records.length === 1 || large.length === 0) throw error
+    batch.error = new BatchRefusalError(error.name, error.message, large)
+    batch.isSettled = true
   }
 
   private addUnskipped(records: Append['records'], skipped: ReadonlyMap<number, boolean>, nowMs: number): void {
@@ -114,12 +129,11 @@ export class SplitRecords {
   }
 }
 
-function refuseTooLarge(topic: TopicImage, { partition, builder: { sizeBytes, recordCount } }: SplitBatch): void {
-  const limit = maxMessageBytesOf(topic)
-  if (sizeBytes <= limit) return
+function tooLarge(topic: TopicImage, { partition, builder }: SplitBatch, limit: number): StreamBusError {
+  const { sizeBytes, recordCount } = builder
   const what = `${recordCount === 1 ? 'a record' : `${recordCount} records`} of ${sizeBytes} bytes`
   const remedy = "Send less at once, or raise the topic's max.message.bytes."
-  throw new StreamBusError(
+  return new StreamBusError(
     'MESSAGE_TOO_LARGE',
     `${topic.name}-${partition} can't take ${what}; its limit is ${limit}`,
     { remedy },

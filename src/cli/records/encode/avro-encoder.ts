@@ -43,6 +43,8 @@ function kindOf(type: AvroType): CellKind {
   const { kind } = type
   if (kind === 'null' || kind === 'boolean') return kind
   if (kind === 'string') return 'text'
+  // Spreadsheets count days from 1900, so a number in a column of dates would be misread.
+  if (type.json['logicalType'] === 'date') return 'symbol'
   if (kind === 'record' || kind === 'map' || kind === 'array') return 'nested'
   return ['int', 'long', 'float', 'double'].includes(kind) || scaleOf(type) !== undefined ? 'number' : 'symbol'
 }

@@ -21,9 +21,11 @@ export function scalarOf(type: AvroType, part: JsonPart): unknown {
   const text = part.string ?? part.text
   const mismatch = (expected: string): SchemaProblem => new SchemaProblem(`it is ${part.shown}; expected ${expected}`)
   if (kind === 'int' || kind === 'long') {
-    const value = scaledInteger(text) ?? timeOf(type, text)
-    const isInRange = value !== undefined && BigInt.asIntN(kind === 'int' ? 32 : 64, value) === value
     const { logicalType } = type.json
+    const value =
+      logicalType === 'date' && part.isString ? timeOf(type, text) : (scaledInteger(text) ?? timeOf(type, text))
+    const isInRange = value !== undefined && BigInt.asIntN(kind === 'int' ? 32 : 64, value) === value
+    if (!isInRange && logicalType === 'date') throw mismatch('a date such as 2024-12-31')
     if (!isInRange) throw mismatch(typeof logicalType === 'string' ? `${kind} (${logicalType})` : kind)
     return kind === 'int' ? Number(value) : value
   }
