@@ -15,10 +15,21 @@ export const markPrivateNames = {
   setup(setup) {
     setup.onLoad({ filter: /\.ts$/ }, ({ path }) => {
       const source = readFileSync(path, 'utf8').replace(inspectMethod, '')
-      const contents = source.replace(/^(?:export )?class [^]*?^\}/gm, withMarks)
+      const contents = source.replace(/^(?:export )?class [^]*?^\}/gm, (one) => withoutSetFields(withMarks(one)))
       return { contents, loader: 'ts' }
     })
   },
+}
+
+/**
+ * A field that the constructor always sets needs no declaration at run time.
+ * @param {string} source one class
+ * @returns {string}
+ */
+function withoutSetFields(source) {
+  const constructor = /^ {2}constructor\([^]*?^ {2}\}/m.exec(source)?.[0] ?? ''
+  const bareField = /^ {2}(?:private )?(?:readonly )?([\w$]+): [^=\n]*[\w>\]]\n(?! {3})/gm
+  return source.replace(bareField, (line, name) => (constructor.includes(`\n    this.${name} = `) ? '' : line))
 }
 
 /**
