@@ -120,7 +120,7 @@ module.exports = {
       name: 'connectors-in-their-command',
       comment: 'Only `streambus connect` loads the connectors.',
       severity: 'error',
-      from: { path: '^src/', pathNot: '^src/(tools/connect/|cli/commands/connect\\.ts$)' },
+      from: { path: '^src/', pathNot: '^src/(tools/connect/|cli/commands/connect(-tables)?\\.ts$)' },
       to: { path: '^src/tools/connect/' },
     },
     {

@@ -322,6 +322,25 @@ groups:
           summary: The archive of {{ $labels.job }} lacks {{ $value }} objects that backups or tiered topics need.
           action: streambus backup verify names them. Put them back from a copy, and check the bucket's lifecycle rules.
 
+  # These need the workers of `streambus connect` as targets too; see docs/using/connect.md.
+  - name: streambus-connect
+    rules:
+      - alert: StreamBusConnectorGap
+        expr: max by (job, connector) (streambus_connector_gaps) > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: The topics of the connector {{ $labels.connector }} may differ from their tables.
+          action: Its status and its worker's log name each gap, and the command that heals it.
+
+      - alert: StreamBusConnectorDown
+        expr: max by (job, connector) (streambus_connector_state{state=~"FAILED|RESTARTING|UNASSIGNED"}) > 0
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: The connector {{ $labels.connector }} doesn't run, so PostgreSQL may be keeping its log.
+          action: The trace in its status says why.
+
   - name: streambus-kafka
     rules:
       - alert: StreamBusKafkaThreadRestarted

@@ -8,6 +8,7 @@ import { parse } from 'yaml'
 import { brokerConfigOf, brokerConfigRows } from '#core/base/config/broker-config.js'
 import { type MetricRow, metricRows } from '#core/threads/metrics/metric-table.js'
 import { environmentNameOf } from '#src/broker/config/config-variables.js'
+import { connectorMetricRows } from '#src/tools/connect/metrics.js'
 import { readText } from './source-tree.js'
 
 interface Rule {
@@ -23,7 +24,7 @@ interface Panel {
   readonly targets?: readonly { readonly expr: string; readonly legendFormat: string }[]
 }
 
-const rows: Readonly<Record<string, MetricRow>> = metricRows
+const rows: Readonly<Record<string, MetricRow>> = { ...metricRows, ...connectorMetricRows }
 /** What Prometheus adds. */
 const scrapeLabels = ['instance', 'job']
 

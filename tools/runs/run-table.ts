@@ -34,6 +34,7 @@ const chaos: Family = {
     topics: { program: 'test/chaos/topics.js', about: 'topics that are created and deleted in loops' },
     streams: { program: 'test/streams/chaos.js', about: 'streams under kills, power cuts and failovers' },
     compaction: { program: 'test/chaos/compaction.js', about: 'compaction that is interrupted at every step' },
+    postgres: { program: 'test/chaos/postgres.js', about: 'DDL, kills and failovers under the PostgreSQL connector' },
     groups: { program: 'test/chaos/groups.js', about: 'group members that are killed, frozen and restarted' },
   },
 }

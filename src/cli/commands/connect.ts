@@ -37,17 +37,26 @@ export async function runConnect(invocation: Invocation, options: ConnectCommand
   if ((config ?? port ?? options.delete ?? options.allowHost) === undefined) {
     throw failure('the worker has nothing to run', 'Pass --config FILE or --port PORT; see docs/using/connect.md.')
   }
-  const configs = config === undefined ? [] : configsOf(readSettingsFile(config), config)
-  const allowed = { configs, hosts: options.allowHost ?? [], variables: options.allowEnv ?? [] }
   const rest =
     port === undefined ? undefined : { host, port, insecure, tls: tlsOf(options), broker: invocation.target() }
-  const log = (message: string): void => notice(invocation, visibleInLine(message))
-  await withClient(invocation, async (client) => {
-    const store = await Store.open(client, options.group)
-    const manager = new Manager({ id: `${hostname()}:${port || process.pid}`, store, allowed, log })
+  await withManager(invocation, options, async (manager) => {
     if (options.delete === undefined) return work(manager, rest)
     await manager.delete(options.delete, options)
     printOutcome(invocation, `deleted connector ${options.delete}`, { deleted: options.delete })
+  })
+}
+
+export function withManager<Result>(
+  invocation: Invocation,
+  { config, port, group, allowHost = [], allowEnv = [] }: ConnectCommandOptions,
+  act: (manager: Manager) => Promise<Result>,
+): Promise<Result> {
+  const configs = config === undefined ? [] : configsOf(readSettingsFile(config), config)
+  const allowed = { configs, hosts: allowHost, variables: allowEnv }
+  const log = (message: string): void => notice(invocation, visibleInLine(message))
+  return withClient(invocation, async (client) => {
+    const store = await Store.open(client, group)
+    return act(new Manager({ id: `${hostname()}:${port || process.pid}`, store, allowed, log }))
   })
 }
 
@@ -87,7 +96,7 @@ async function refuseOthersGroup({ store, allowed }: Manager['context']): Promis
   if (allowed.configs.some((config) => stored.has(config['name']!))) return
   for (const [name, { config }] of stored) {
     const [problem] = problemsOf(config, allowed)
-    if (problem === undefined || (await store.status(name))?.state !== 'RUNNING') continue
+    if (problem === undefined || !['RUNNING', 'GAP'].includes((await store.status(name))?.state ?? '')) continue
     throw failure(
       `another worker runs the connector ${name}, and this one couldn't: ${problem.join(' ')}`,
       'Give this worker its own --group NAME, or the same file and options as the others.',

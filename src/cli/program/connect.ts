@@ -3,7 +3,7 @@
  * Runs on: main. Touches: nothing until it is run.
  */
 import { type Command, InvalidArgumentError, Option } from 'commander'
-import { asPort, collectList } from '../arguments.js'
+import { asCount, asPort, collectList } from '../arguments.js'
 import { type CliEnvironment, invocationOf } from '../environment.js'
 import { examples } from './examples.js'
 import { needlessYes } from './yes-option.js'
@@ -40,4 +40,49 @@ export function addConnect(program: Command, environment: CliEnvironment): void 
     ['connect --port 8083 --allow-host db --allow-env DATABASE_URL'],
     ['connect --config connectors.yaml --delete shop'],
   ])
+  addTableCommands(connect, environment)
+}
+
+/** They take --config, --group, --allow-host and --allow-env from `connect`. */
+function addTableCommands(connect: Command, environment: CliEnvironment): void {
+  const commands = () => import('../commands/connect-tables.js')
+  const add = (name: string, description: string, ...samples: readonly string[]): Command => {
+    const command = connect.command(name).description(description)
+    examples(
+      command,
+      environment,
+      samples.map((sample) => [`connect ${name} ${sample}`]),
+    )
+    return command
+      .argument('<CONNECTOR>', "its name; add its worker's --group, if that has one")
+      .argument('[TABLE...]', 'default: all of its tables')
+  }
+  add(
+    'verify',
+    'compare tables with their topics, while both change',
+    'shop --config connectors.yaml',
+    'shop public.orders --config connectors.yaml --show 100',
+  )
+    .option('--show <N>', 'name this many keys of each table', asCount, 20)
+    .action(async (name, tables, _options, command) => {
+      const { runVerify } = await commands()
+      const invocation = invocationOf(command, environment)
+      environment.end(await runVerify(invocation, { name, tables }, command.optsWithGlobals()))
+    })
+  const repairs = {
+    recopy: add(
+      'recopy',
+      'send the rows in which a topic differs from its table',
+      'shop public.orders',
+      'shop --new-slot',
+    ).option('--new-slot', 'first replace the slot, and give up the changes that it holds'),
+    accept: add('accept', 'clear gaps, and leave the topics as they are', 'shop public.orders'),
+  }
+  for (const action of ['recopy', 'accept'] as const) {
+    repairs[action].action(async (name, tables, _options, command) => {
+      const { runRepair } = await commands()
+      const invocation = invocationOf(command, environment)
+      environment.end(await runRepair(invocation, action, { name, tables }, command.optsWithGlobals()))
+    })
+  }
 }

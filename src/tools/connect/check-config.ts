@@ -5,6 +5,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import { nearestOf } from '#core/base/errors/nearest.js'
 import { type ConnectorClass, failure, isObject } from './connector.js'
+import { adviceFor, conversionText, isDebezium } from './debezium.js'
 import { postgres } from './postgres/postgres.js'
 import type { Config, SettingRow, Settings } from './settings.js'
 import { webhook } from './webhook.js'
@@ -51,12 +52,14 @@ export function configOf(name: unknown, given: unknown): Config {
 export function problemsOf(config: Config, allowed: Allowed): Map<string, string> {
   const className = config['connector.class'] || 'missing'
   const kind = connectorClasses.get(className)
+  if (isDebezium(className)) return new Map([['connector.class', `is Debezium's; ${conversionText(config)}`]])
   if (kind === undefined) return new Map([['connector.class', `is ${className}; use postgres or webhook`]])
   const problems = new Map<string, string>()
   const known = [...commonKeys, ...Object.keys(kind.rows)]
   for (const key of Object.keys(config).filter((one) => !known.includes(one))) {
     const nearest = nearestOf(key, known)
-    problems.set(key, `is unknown${nearest === undefined ? '' : ` (did you mean ${nearest}?)`}`)
+    const hint = (kind === postgres ? adviceFor(key) : undefined) ?? (nearest && `did you mean ${nearest}?`)
+    problems.set(key, `is unknown${hint === undefined ? '' : ` (${hint})`}`)
   }
   const limits = allowed.configs.some((own) => isDeepStrictEqual(own, config)) ? undefined : allowed
   for (const [key, row] of Object.entries(kind.rows)) {

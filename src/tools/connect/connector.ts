@@ -11,9 +11,37 @@ export interface Task {
   readonly settings: Settings
   readonly store: Store
   readonly signal: AbortSignal
+  /** Those that were asked for, oldest first. The position says which of them it has begun. */
+  readonly repairs: readonly Repair[]
   log(message: string): void
   /** Reports that the connector runs, and what holds it up, if anything. */
   report(trouble?: string): void
+  reportGaps(gaps: readonly Gap[]): void
+  /** Logs how far a copy is, and shows it in the status until the next call. */
+  reportProgress(text: string | undefined): void
+}
+
+/** A reason why a topic may differ from its table, although the connector runs. */
+export interface Gap {
+  readonly table?: string | undefined
+  readonly reason: string
+  /** What must be done in the database first. */
+  readonly fix?: string | undefined
+  /** Undefined if the gap ends with its cause. */
+  readonly repair?: Repair['action'] | undefined
+}
+
+export interface Repair {
+  readonly number: number
+  readonly action: 'recopy' | 'accept'
+  /** Empty for all. */
+  readonly tables: readonly string[]
+  readonly hasNewSlot?: boolean | undefined
+}
+
+export interface Retention {
+  readonly retainedBytes?: number | undefined
+  readonly loss?: string
 }
 
 /** A position, in the form of Connect's REST API. */
@@ -30,7 +58,11 @@ export interface ConnectorClass {
   /** Runs until the signal. The worker calls it again after an error for which `isTransient` holds. */
   run(task: Task): Promise<void>
   /** How much the other system keeps for this connector, whether it runs or not, or why it no longer does. */
-  retained?(task: Task): Promise<{ readonly retainedBytes?: number | undefined; readonly loss?: string }>
+  retained?(task: Task): Promise<Retention>
+  /** The gaps that are stored. */
+  gaps?(task: Task): Promise<Gap[]>
+  /** Keeps the connector from harming the other system while it doesn't run. */
+  protect?(task: Task): Promise<void>
   topics(task: Task): Promise<string[]>
   offsets(task: Task): Promise<Offset[]>
   alterOffsets(task: Task, offsets: readonly Offset[]): Promise<void>
@@ -43,8 +75,20 @@ export function failure(message: string, remedy: string): StreamBusError {
   return new StreamBusError('USAGE', message, { remedy })
 }
 
-/** SQLSTATE classes: connection, login, unknown database, rollback, resources, in use, and shutdown. */
-const transientStates = /^(08|28|3D|40|53|55006|55P03|57)/
+export function repairCommand({ store, name }: Pick<Task, 'store' | 'name'>, action: string, table?: string): string {
+  const quoted = table === undefined || /^[\w.]+$/.test(table) ? table : `'${table.replaceAll("'", "'\\''")}'`
+  const group = store.group.slice('streambus-connect-'.length)
+  return ['streambus connect', action, name, quoted, group && `--group ${group}`].filter(Boolean).join(' ')
+}
+
+export function gapText(task: Pick<Task, 'store' | 'name'>, { table, reason, fix, repair }: Gap): string {
+  const purpose = repair === 'recopy' ? 'send what differs' : 'clear the gap once you have dealt with it'
+  const command = repair && `${fix ? 'Then, to' : 'To'} ${purpose}, run: ${repairCommand(task, repair, table)}`
+  return [`${reason}.`, fix, command].filter(Boolean).join(' ')
+}
+
+/** SQLSTATE classes: connection, read-only, login, unknown database, rollback, resources, in use, and shutdown. */
+const transientStates = /^(08|25006|28|3D|40|53|55006|55P03|57)/
 const transientNames = /^(PRODUCER_FENCED|INVALID_PRODUCER_|INVALID_TXN|TRANSACTION_|UNKNOWN_TOPIC)/
 
 export function isTransient(error: unknown): boolean {

@@ -6,12 +6,13 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { isDeepStrictEqual } from 'node:util'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { checkConfig } from './check-config.js'
-import { type ConnectorClass, failure, reasonOf, type Task } from './connector.js'
+import { type ConnectorClass, failure, reasonOf, type Repair, type Task } from './connector.js'
 import type { WorkerContext } from './runner.js'
 import type { Config } from './settings.js'
 import type { StoredConnector, TargetState, Wanted } from './store.js'
 
 const patienceMs = 90_000
+const maxRepairs = 20
 
 /** An error with its HTTP status. */
 export class Refusal extends StreamBusError {
@@ -65,11 +66,37 @@ export class Manager {
     await this.context.store.change(name, (before) => ({ ...this.existing(name, before) }))
   }
 
-  async withTask<Result>(name: string, act: (kind: ConnectorClass, task: Task) => Promise<Result>): Promise<Result> {
+  /** Returns the repair's number. Those up to `begun` are forgotten. */
+  async askForRepair(name: string, repair: Omit<Repair, 'number'>, begun: number): Promise<number> {
+    const { repairs } = await this.context.store.change(name, (before) => {
+      const stored = this.existing(name, before)
+      const waiting = stored.repairs?.filter(({ number }) => number > begun) ?? []
+      if (waiting.length >= maxRepairs)
+        throw failure(`${maxRepairs} repairs of ${name} are waiting`, 'Get the connector running first.')
+      return { ...stored, repairs: [...waiting, { ...repair, number: (waiting.at(-1)?.number ?? begun) + 1 }] }
+    })
+    return repairs!.at(-1)!.number
+  }
+
+  async withTask<Result>(
+    name: string,
+    act: (kind: ConnectorClass, task: Task) => Promise<Result>,
+    signal: AbortSignal = AbortSignal.timeout(patienceMs),
+  ): Promise<Result> {
     const { store, allowed } = this.context
     const { kind, settings } = checkConfig((await this.get(name)).config, allowed)
     const log = (message: string): void => this.context.log(`${name}: ${message}`)
-    return act(kind, { name, settings, store, signal: AbortSignal.timeout(patienceMs), log, report: () => {} })
+    return act(kind, {
+      name,
+      settings,
+      store,
+      signal,
+      repairs: [],
+      log,
+      report: () => {},
+      reportGaps: () => {},
+      reportProgress: () => {},
+    })
   }
 
   async untilStopped(name: string): Promise<void> {

@@ -4,8 +4,9 @@
  */
 import { releaseVersion } from '#core/version.js'
 import { configOf, connectorClasses, problemsOf } from './check-config.js'
-import { failure, isObject, type Offset } from './connector.js'
+import { failure, gapText, isObject, type Offset } from './connector.js'
 import { type Manager, Refusal } from './manager.js'
+import { metricsText } from './metrics.js'
 import type { Config, SettingRow, SettingRows } from './settings.js'
 import type { StoredConnector, TargetState } from './store.js'
 
@@ -27,6 +28,7 @@ export const routes: Readonly<Record<string, Route>> = {
     200,
     { version: releaseVersion, commit: '', kafka_cluster_id: manager.context.store.client.clusterId },
   ],
+  'GET /metrics': async ({ manager }) => [200, await metricsText(manager.context.store)],
   'GET /connectors': list,
   'POST /connectors': create,
   'GET /connectors/*': async ({ manager, name }) => [200, infoOf(await manager.get(name))],
@@ -91,9 +93,14 @@ async function statusOf(
   return {
     name,
     connector,
-    tasks: tasks.map((_, id) => ({ id, ...connector })),
+    // The task runs, and tools for Connect know no other word for that.
+    tasks: tasks.map((_, id) => ({ id, ...connector, state: state === 'GAP' ? 'RUNNING' : state })),
     type,
     retained_bytes: status?.retainedBytes,
+    progress: status?.progress,
+    gaps: status?.gaps?.length
+      ? status.gaps.map((gap) => ({ table: gap.table, trace: gapText({ store: manager.context.store, name }, gap) }))
+      : undefined,
   }
 }
 

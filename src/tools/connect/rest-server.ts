@@ -42,8 +42,9 @@ export async function serveRest(manager: Manager, options: RestOptions): Promise
       .catch(errorAnswer)
       .then(([status, body]) => {
         if (status === 401) response.setHeader('www-authenticate', 'Basic realm="StreamBus"')
-        response.writeHead(status, { 'content-type': 'application/json', 'x-content-type-options': 'nosniff' })
-        response.end(JSON.stringify(body))
+        const type = typeof body === 'string' ? 'text/plain; version=0.0.4' : 'application/json'
+        response.writeHead(status, { 'content-type': type, 'x-content-type-options': 'nosniff' })
+        response.end(typeof body === 'string' ? body : JSON.stringify(body))
       })
   })
   await once(server.listen(port, host), 'listening').catch((error: unknown) => {
@@ -109,6 +110,7 @@ async function admit(request: IncomingMessage, options: RestOptions): Promise<st
   const session = await sessionOf(options.broker, tokenOf(request))
   const remedy = "Send an admin's token as Bearer, or as the password of Basic."
   if (session === undefined) throw new Refusal(401, 'the token is missing or wrong', remedy)
+  if (session.seesBroker && request.method === 'GET' && request.url === '/metrics') return session.principal
   if (!session.isAdmin) throw new Refusal(403, `${session.principal} is not an admin`, remedy)
   return session.principal
 }

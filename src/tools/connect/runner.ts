@@ -5,7 +5,7 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { backoffMs } from '#core/client/backoff.js'
 import { type Allowed, checkConfig, plainSecretsOf } from './check-config.js'
-import { type ConnectorClass, isTransient, reasonOf, type Task } from './connector.js'
+import { type ConnectorClass, type Gap, gapText, isTransient, reasonOf, type Task } from './connector.js'
 import { type Status, statusIntervalMs, type Store, type StoredConnector } from './store.js'
 
 export interface WorkerContext {
@@ -17,6 +17,8 @@ export interface WorkerContext {
 
 const backoff = { firstMs: 250, maxMs: 15_000 }
 const GiB = 2 ** 30
+const maxShownGaps = 20
+const idleWatchMs = 3000
 
 export class Runner {
   readonly stored: StoredConnector
@@ -27,6 +29,7 @@ export class Runner {
   private status: Status
   private publishing: Promise<void> = Promise.resolve()
   private isPublishDue = false
+  private gaps: readonly Gap[] = []
   private readonly failingChores = new Set<string>()
 
   /** It begins when `previous`, the end of the revision before, has resolved. */
@@ -67,13 +70,17 @@ export class Runner {
       settings,
       store,
       signal: this.stopping.signal,
+      repairs: this.stored.repairs ?? [],
       log: (message) => this.log(message),
       report: (trouble) => this.report('RUNNING', trouble),
+      reportGaps: (gaps) => this.reportGaps(gaps),
+      reportProgress: (text) => this.reportProgress(text),
     }
     for (const key of plainSecretsOf(config, kind)) {
       this.log(`warning: readers of ${store.connectors.name} can see the secret in ${key}; use \${env:NAME}`)
     }
     void this.repeat(() => this.measure(kind, task))
+    void this.repeat(() => this.watchIdle(kind, task), idleWatchMs)
     if (target === 'RUNNING') await this.keepRunning(kind, task)
     else this.report(target)
   }
@@ -113,8 +120,36 @@ export class Runner {
     await this.publish()
   }
 
-  private report(state: Status['state'], reason?: string): void {
-    const trace = reason?.slice(0, 2000)
+  /** A running connector does all this by itself. */
+  private async watchIdle(kind: ConnectorClass, task: Task): Promise<void> {
+    const isIdle = (): boolean => ['PAUSED', 'STOPPED', 'FAILED'].includes(this.status.state) && !task.signal.aborted
+    if (!isIdle()) return
+    // `measure` warns if the database or the broker can't be reached.
+    await kind.protect?.(task).catch(() => {})
+    const gaps = await kind.gaps?.(task).catch(() => undefined)
+    if (gaps !== undefined && isIdle()) this.reportGaps(gaps)
+  }
+
+  private reportProgress(progress: string | undefined): void {
+    if (progress !== undefined) this.log(progress)
+    if (progress === this.status.progress) return
+    this.status = { ...this.status, progress }
+    void this.publish()
+  }
+
+  private reportGaps(gaps: readonly Gap[]): void {
+    if (JSON.stringify(gaps) === JSON.stringify(this.gaps)) return
+    this.gaps = gaps
+    this.status = { ...this.status, gaps: gaps.slice(0, maxShownGaps), gapCount: gaps.length }
+    if (this.status.state === 'RUNNING' || this.status.state === 'GAP') this.report('RUNNING')
+    void this.publish()
+  }
+
+  private report(given: Status['state'], reason?: string): void {
+    const [gap] = given === 'RUNNING' ? this.gaps : []
+    const state = gap === undefined ? given : 'GAP'
+    const more = this.gaps.length > 1 ? `1 of ${this.gaps.length}: ` : ''
+    const trace = (gap ? more + gapText({ store: this.worker.store, name: this.name }, gap) : reason)?.slice(0, 2000)
     if (state === this.status.state && trace === this.status.trace) return
     this.status = { ...this.status, state, trace }
     this.log(`${state.toLowerCase()}${trace === undefined ? '' : `: ${trace}`}`)
@@ -144,8 +179,8 @@ export class Runner {
     }
   }
 
-  private async repeat(step: () => Promise<void>): Promise<void> {
-    for (; !this.stopping.signal.aborted; await this.pause(statusIntervalMs)) await step()
+  private async repeat(step: () => Promise<void>, intervalMs: number = statusIntervalMs): Promise<void> {
+    for (; !this.stopping.signal.aborted; await this.pause(intervalMs)) await step()
   }
 
   private pause(waitMs: number): Promise<void> {

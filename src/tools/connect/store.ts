@@ -5,7 +5,7 @@
 import { randomUUID } from 'node:crypto'
 import { partitionForKey } from '#core/storage/log/murmur2.js'
 import { type Client, json, type ProducerRecord, StreamBusError, type TypedTopic } from '#src/client/index.js'
-import { failure, isObject } from './connector.js'
+import { failure, type Gap, isObject, type Repair } from './connector.js'
 import type { Config } from './settings.js'
 
 export type TargetState = 'RUNNING' | 'PAUSED' | 'STOPPED'
@@ -13,6 +13,7 @@ export type TargetState = 'RUNNING' | 'PAUSED' | 'STOPPED'
 export interface Wanted {
   readonly config: Config
   readonly target: TargetState
+  readonly repairs?: readonly Repair[] | undefined
 }
 
 export interface StoredConnector extends Wanted {
@@ -24,10 +25,14 @@ export interface StoredConnector extends Wanted {
 export interface Status {
   readonly version: 1
   readonly revision: string
-  readonly state: TargetState | 'RESTARTING' | 'FAILED' | 'UNASSIGNED'
+  readonly state: TargetState | 'GAP' | 'RESTARTING' | 'FAILED' | 'UNASSIGNED'
   readonly worker: string
   readonly trace?: string | undefined
   readonly retainedBytes?: number | undefined
+  /** The first few of `gapCount`. */
+  readonly gaps?: readonly Gap[] | undefined
+  readonly gapCount?: number | undefined
+  readonly progress?: string | undefined
 }
 
 /** An owner repeats each status this often. After three intervals, it counts as gone. */
@@ -39,10 +44,14 @@ export function partitionOf(name: string): number {
   return partitionForKey(Buffer.from(name), partitions)
 }
 
-function versioned<Value>(client: Client, topic: string): TypedTopic<Value, string> {
+function versioned<Value>(
+  client: Client,
+  topic: string,
+  versions: readonly unknown[] = [1],
+): TypedTopic<Value, string> {
   const validate = (value: unknown): Value => {
-    if (isObject(value) && value['version'] === 1) return value as Value
-    throw new Error('it is not in format 1; a newer release or another program wrote it')
+    if (isObject(value) && versions.includes(value['version'])) return value as Value
+    throw new Error(`it is not in format ${versions.join(' or ')}; a newer release or another program wrote it`)
   }
   return client.topic(topic, { value: json({ validate }) })
 }
@@ -110,6 +119,9 @@ export class Store {
   }
 
   async delete(name: string): Promise<void> {
+    // A source keeps a record for each of its tables.
+    const { tables = [] } = (await this.position<{ tables?: { id: number }[] }>(name).catch(() => undefined)) ?? {}
+    for (const { id } of tables) await this.state.delete(`position/${name}/${id}`)
     for (const key of [`position/${name}`, `status/${name}`]) await this.state.delete(key)
     await this.connectors.delete(name)
   }
@@ -121,6 +133,19 @@ export class Store {
     return Date.now() - entry.timestampMs > 3 * statusIntervalMs ? undefined : entry.value
   }
 
+  /** Throws unless the connector runs, or tries to. */
+  async requireRunning(name: string): Promise<void> {
+    const [stored, status] = [await this.connectors.get(name), await this.status(name)]
+    if (stored?.target !== 'RUNNING')
+      throw failure(
+        `connector ${name} is ${stored?.target.toLowerCase() ?? 'deleted'}`,
+        `Resume it: PUT /connectors/${name}/resume`,
+      )
+    if (status === undefined) throw failure(`connector ${name} has no worker`, 'Start one with streambus connect.')
+    if (status.state === 'FAILED' && status.revision === stored.revision)
+      throw new StreamBusError('USAGE', `connector ${name} has failed`, { remedy: status.trace ?? '' })
+  }
+
   async putStatus(name: string, status: Status): Promise<void> {
     const signal = AbortSignal.timeout(statusIntervalMs / 2)
     await this.state.put(`status/${name}`, status, { signal }).catch((error: unknown) => {
@@ -130,10 +155,10 @@ export class Store {
 
   /** A read by key waits for open transactions, so it never returns an outdated position. */
   position<Position>(name: string): Promise<Position | undefined> {
-    return versioned<Position>(this.client, this.state.name).get(`position/${name}`)
+    return versioned<Position>(this.client, this.state.name, [1, 2]).get(`position/${name}`)
   }
 
-  positionRecord(name: string, position: { readonly version: 1 } | null): ProducerRecord {
+  positionRecord(name: string, position: { readonly version: number } | null): ProducerRecord {
     return { topic: this.state.name, key: `position/${name}`, value: position && JSON.stringify(position) }
   }
 }

@@ -13,6 +13,8 @@ const refusals = [400, 409, 413, 422]
 const backoff = { firstMs: 500, maxMs: 30_000 }
 const maxRetryAfterMs = 3_600_000
 const maxKeyBytes = 1024
+/** Many servers refuse a request with more than 8 KiB of headers, or more than 100 of them. */
+const maxHeaders = { length: 4096, count: 64 }
 const heldBack = new Error('the endpoint is down')
 
 export class WebhookEndpoint {
@@ -81,12 +83,37 @@ export class WebhookEndpoint {
       'webhook-timestamp': seconds,
       'webhook-signature': this.keys.map(sign).join(' '),
       'streambus-topic': topic,
+      ...passedHeadersOf(record),
     }
-    if (key !== null && key.length <= maxKeyBytes) headers['streambus-key'] = encodeURIComponent(record.keyText()!)
+    if (key !== null && key.length <= maxKeyBytes) headers['streambus-key'] = percentEncoded(key, /[^\w!'()*.~-]/g)
     if (settings['authorization']) headers['authorization'] = settings['authorization']
     const signal = AbortSignal.timeout(millisecondsOf(settings['timeout']!))
     const response = await fetch(settings['url']!, { method: 'POST', headers, body, redirect: 'manual', signal })
     await response.body?.cancel()
     return response
   }
+}
+
+/** Each byte is encoded by itself, so that bytes that aren't UTF-8 stay apart. */
+function percentEncoded(bytes: Uint8Array, special: RegExp): string {
+  const encode = (char: string): string => `%${char.charCodeAt(0).toString(16).toUpperCase().padStart(2, '0')}`
+  return Buffer.from(bytes).toString('latin1').replace(special, encode)
+}
+
+/** The prefix keeps a record from setting the request's own headers. Values of one name are joined by commas. */
+function passedHeadersOf({ headers }: ConsumedRecord): Record<string, string> {
+  const passed: Record<string, string> = {}
+  let [length, count, omittedCount] = [0, 0, 0]
+  for (const header of headers) {
+    const name = `streambus-header-${percentEncoded(Buffer.from(header.key), /[^\w.-]/g)}`.toLowerCase()
+    const value = percentEncoded(header.value ?? new Uint8Array(), /[^\w!'()*.~-]/g)
+    if (count === maxHeaders.count || length + name.length + value.length > maxHeaders.length) {
+      passed['streambus-headers-omitted'] = String(++omittedCount)
+      continue
+    }
+    count++
+    length += name.length + value.length
+    passed[name] = name in passed ? `${passed[name]},${value}` : value
+  }
+  return passed
 }

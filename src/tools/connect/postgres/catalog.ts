@@ -2,11 +2,9 @@
  * Looks up tables, keys and types. Users' names go in as parameters, and PostgreSQL itself quotes what comes back.
  * Runs on: main. Touches: the database's catalog.
  */
-import { collisionKeyOf, maxTopicNameLength } from '#core/cluster/metadata/topic-name.js'
+import { maxTopicNameLength } from '#core/cluster/metadata/topic-name.js'
 import { failure, type Task } from '../connector.js'
-import { itemsOf } from '../settings.js'
 import { type Database, select } from './database.js'
-import type { Column } from './pgoutput.js'
 import type { ColumnType } from './values.js'
 
 export interface Table {
@@ -15,15 +13,19 @@ export interface Table {
   readonly name: string
   /** With its schema, and quoted for SQL. */
   readonly sqlName: string
-  readonly isPartitioned: boolean
-  readonly isOutbox: boolean
 }
 
-const outboxColumns = ['aggregatetype', 'aggregateid', 'payload']
-/** The table $1, or its partitions. */
-export const leavesSql = `pg_class c WHERE relkind = 'r'
-  AND (c.oid = $1::oid OR c.oid IN (SELECT relid FROM pg_partition_tree($1::oid)))`
-const keyIndexSql = `indimmediate AND CASE relreplident WHEN 'i' THEN indisreplident ELSE indisprimary END`
+/** PostgreSQL's own objects have lower ids, and never change. */
+const firstUserId = 16_384
+const builtInTypes = new Map<string, ColumnType>()
+const namesSql = `c.oid AS id, nspname AS schema, relname AS name, format('%I.%I', nspname, relname) AS "sqlName"`
+
+/** The columns that identify a row of the table `c`: its replica identity's index, or else its primary key. */
+export const keySql = `ARRAY(SELECT attname::text
+  FROM pg_index, unnest(indkey) WITH ORDINALITY k(number, place), pg_attribute
+  WHERE indrelid = c.oid AND indimmediate AND indisvalid AND attrelid = c.oid AND attnum = number
+    AND place <= indnkeyatts AND CASE c.relreplident WHEN 'i' THEN indisreplident ELSE indisprimary END
+  ORDER BY place)`
 
 export function topicNameOf(text: string): string {
   return text.replace(/[^\w.-]/g, '_').slice(0, maxTopicNameLength)
@@ -37,105 +39,56 @@ export function topicOf(task: Task, { schema, name }: Table): string {
   return topicNameOf(`${prefixOf(task)}.${schema}.${name}`)
 }
 
-/** An outbox gets none, because it would hide the events that were inserted and deleted before it. */
-export function getsSnapshot({ settings }: Task, table: Table): boolean {
-  return !table.isOutbox && settings['snapshot.mode'] === 'initial'
+export async function findTable(database: Database, given: string): Promise<Table | undefined> {
+  const [table] = await select<Table>(
+    database,
+    `SELECT ${namesSql} FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace
+     WHERE c.oid = to_regclass($1) AND relkind IN ('r', 'p')`,
+    given,
+  ).catch((error: Error & { code?: string }) => {
+    if (!error.code?.startsWith('426')) throw error
+    throw failure(`${given} is not the name of a table`, 'Write it as in SQL, such as public."Order Items".')
+  })
+  return table
 }
 
-export async function findTables(database: Database, { settings }: Task): Promise<Table[]> {
-  const tables: Table[] = []
-  for (const key of ['tables', 'outbox.table']) {
-    for (const given of itemsOf(settings[key]!)) {
-      const [table] = await select<Omit<Table, 'isOutbox'>>(
-        database,
-        `SELECT c.oid AS id, nspname AS schema, relname AS name, format('%I.%I', nspname, relname) AS "sqlName",
-           relkind = 'p' AS "isPartitioned"
-         FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace
-         WHERE c.oid = to_regclass($1) AND relkind IN ('r', 'p')`,
-        given,
-      ).catch((error: Error & { code?: string }) => {
-        if (!error.code?.startsWith('426')) throw error
-        throw failure(`${given} is not the name of a table`, 'Write it as in SQL, such as public."Order Items".')
-      })
-      // This is transient, because the application may create its tables after the worker has started.
-      if (table === undefined)
-        throw new Error(`there is no table ${given}. Create it, or correct ${key}; capitals need double quotes.`)
-      tables.push({ ...table, isOutbox: key === 'outbox.table' })
-    }
-  }
-  return tables
-}
-
-export async function checkTables(database: Database, task: Task, tables: readonly Table[]): Promise<void> {
-  const topics = new Map<string, Table>()
-  for (const table of tables) {
-    const topic = collisionKeyOf(topicOf(task, table))
-    const other = topics.get(topic)
-    if (other !== undefined) {
-      throw failure(
-        `${other.sqlName} and ${table.sqlName} would share the topic ${topicOf(task, table)}`,
-        'Name each table once, or give one a connector of its own.',
-      )
-    }
-    topics.set(topic, table)
-    const [keyless] = await select<{ name: string }>(
-      database,
-      `SELECT c.oid::regclass::text AS name FROM ${leavesSql} AND relreplident <> 'f'
-       AND (relreplident = 'n' OR NOT EXISTS (SELECT FROM pg_index WHERE indrelid = c.oid AND ${keyIndexSql}))`,
-      table.id,
-    )
-    if (keyless !== undefined) {
-      throw failure(
-        `${keyless.name} has no replica identity, so PostgreSQL would refuse your updates once it is published`,
-        `Add a primary key, or run ALTER TABLE ${keyless.name} REPLICA IDENTITY FULL.`,
-      )
-    }
-    if (table.isOutbox) checkOutbox(table, await columnsOf(database, table.id))
-  }
-}
-
-export function checkOutbox({ sqlName }: Table, columns: readonly Column[]): void {
-  const missing = outboxColumns.find((wanted) => !columns.some(({ name }) => name === wanted))
-  if (missing !== undefined)
-    throw failure(`the outbox ${sqlName} has no column ${missing}`, `It needs ${outboxColumns.join(', ')}.`)
-}
-
-/** Leaves out generated columns, as replication does. */
-export function columnsOf(database: Database, tableId: number): Promise<Column[]> {
+/** The tables that inherit from these, at any depth, unless by way of another of them. Partitions don't count. */
+export function findChildren(database: Database, ids: readonly number[]): Promise<(Table & { parentId: number })[]> {
   return select(
     database,
-    `SELECT attname AS name, atttypid AS "typeId", atttypmod AS modifier, true AS "isIdentity"
-     FROM pg_attribute WHERE attrelid = $1 AND attnum > 0 AND NOT attisdropped AND attgenerated = '' ORDER BY attnum`,
-    tableId,
+    `WITH RECURSIVE tree(root, id) AS (
+       SELECT id, id FROM unnest($1::oid[]) id
+       UNION SELECT root, inhrelid FROM tree JOIN pg_inherits ON inhparent = id JOIN pg_class c ON c.oid = inhrelid
+       WHERE NOT relispartition AND relpersistence <> 't' AND inhrelid <> ALL ($1))
+     SELECT ${namesSql}, root AS "parentId"
+     FROM tree JOIN pg_class c ON c.oid = id JOIN pg_namespace n ON n.oid = relnamespace WHERE id <> root ORDER BY 1, 5`,
+    ids,
   )
 }
 
 export async function keyOf(database: Database, tableId: number): Promise<string[]> {
-  const rows = await select<{ name: string }>(
-    database,
-    `SELECT attname AS name
-     FROM pg_class c JOIN pg_index ON indrelid = c.oid, unnest(indkey) WITH ORDINALITY k(number, place), pg_attribute
-     WHERE c.oid = $1 AND ${keyIndexSql} AND attrelid = c.oid AND attnum = number AND place <= indnkeyatts
-     ORDER BY place`,
-    tableId,
-  )
-  return rows.map(({ name }) => name)
+  const sql = `SELECT ${keySql} AS key FROM pg_class c WHERE c.oid = $1`
+  return (await select<{ key: string[] }>(database, sql, tableId))[0]?.key ?? []
 }
 
-/** Resolves domains and arrays. Enums, composites and types that were dropped count as text. */
-export async function typeOf(database: Database, typeId: number, modifier: number): Promise<ColumnType> {
-  const [type] = await select<{ name: string; base: number; modifier: number; element: number; isList: boolean }>(
+/** Resolves domains and arrays. Enums and composites count as text. Undefined if the type was dropped. */
+export async function typeOf(database: Database, typeId: number, modifier: number): Promise<ColumnType | undefined> {
+  const known = builtInTypes.get(`${typeId}/${modifier}`)
+  if (known !== undefined) return known
+  const [row] = await select<{ name: string; base: number; modifier: number; element: number; members: string[] }>(
     database,
-    `SELECT typname AS name, typbasetype AS base, typtypmod AS modifier, typelem AS element,
-       typoutput = 'array_out'::regproc AND typdelim = ',' AS "isList"
-     FROM pg_type WHERE oid = $1 AND typtype IN ('b', 'd')`,
+    `SELECT CASE WHEN typtype = 'b' THEN typname ELSE 'text' END AS name, typbasetype AS base, typtypmod AS modifier,
+       CASE WHEN typoutput = 'array_out'::regproc AND typdelim = ',' THEN typelem ELSE 0 END AS element,
+       ARRAY(SELECT enumlabel::text FROM pg_enum WHERE enumtypid = t.oid ORDER BY oid) ||
+         ARRAY(SELECT array_agg(attnum ORDER BY attnum)::text FROM pg_attribute
+           WHERE attrelid = typrelid AND attnum > 0 AND NOT attisdropped GROUP BY attrelid) AS members
+     FROM pg_type t WHERE oid = $1`,
     typeId,
   )
-  if (type === undefined) return { name: 'text', modifier }
-  if (type.base !== 0) return typeOf(database, type.base, type.modifier)
-  return {
-    name: type.name,
-    modifier,
-    element: type.isList ? await typeOf(database, type.element, modifier) : undefined,
-  }
+  if (row === undefined) return undefined
+  if (row.base !== 0) return typeOf(database, row.base, row.modifier)
+  const element = row.element === 0 ? undefined : await typeOf(database, row.element, modifier)
+  const type = { name: row.name, modifier, element, members: element?.members ?? row.members }
+  if (typeId < firstUserId) builtInTypes.set(`${typeId}/${modifier}`, type)
+  return type
 }

@@ -2,35 +2,17 @@
  * Follows a slot. Records and their position are committed together, and only then is the position confirmed.
  * Runs on: main. Touches: a replication connection, the connector's topics.
  */
-import type { Producer, ProducerRecord, Transaction } from '#src/client/index.js'
-import type { Task } from '../connector.js'
-import { findTables, getsSnapshot, type Table } from './catalog.js'
+import type { Transaction } from '#src/client/index.js'
+import { isTransient, reasonOf, type Task } from '../connector.js'
+import { ChangeRouter } from './change-router.js'
+import { lossOf } from './continuity.js'
 import { CopyReader } from './copy-reader.js'
-import type { Database } from './database.js'
-import { isOutboxMessage, messageRecordOf } from './outbox.js'
-import { Output } from './output.js'
-import {
-  type Begin,
-  type Change,
-  lsnOf,
-  lsnText,
-  type Message,
-  parseMessage,
-  type Relation,
-  statusUpdate,
-} from './pgoutput.js'
-import type { Position } from './position.js'
-import { publicationOf, slotNameOf, unpublished } from './slot.js'
-import { type Format, formatOf } from './table-format.js'
-
-export interface StreamParts {
-  readonly task: Task
-  readonly database: Database
-  readonly replication: Database
-  readonly producer: Producer
-  readonly tables: readonly Table[]
-  readonly start: Position
-}
+import { type Database, withDatabase, withReplication } from './database.js'
+import type { Ledger } from './ledger.js'
+import { type Begin, lsnOf, lsnText, type Message, parseMessage, statusUpdate } from './pgoutput.js'
+import { isBefore } from './position.js'
+import { endEarlierReader, publicationOf, slotNameOf } from './slot.js'
+import { firstCopiesOf } from './snapshot.js'
 
 /** A backlog is committed this often, between two of PostgreSQL's transactions. */
 const commitMs = 200
@@ -38,32 +20,48 @@ const commitMs = 200
 const maxPartChanges = 100_000
 const maxPartMs = 10_000
 const confirmMs = 1000
-const checkTablesMs = 10_000
 /** Twice the session's wal_sender_timeout. */
 const maxSilenceMs = 120_000
-const maxSkippedPrefixes = 10
 
-export class ChangeStream {
-  private readonly parts: StreamParts
-  private readonly output: Output
+/** The stream starts again from an earlier point whenever a copied table must catch up. */
+export async function keepStreaming(task: Task, ledger: Ledger): Promise<never> {
+  await ledger.until(() => !firstCopiesOf(ledger).some(({ copy }) => copy?.isBlocking))
+  const announce = async (): Promise<void> => {
+    await ledger.until(() => firstCopiesOf(ledger).length === 0)
+    task.log(`following changes from ${ledger.position.lsn}`)
+  }
+  announce().catch(() => {})
+  return withDatabase(task, async (database) => {
+    for (;;) {
+      await withReplication(task, (replication) => new ChangeStream(task, ledger, database, replication).run())
+      await endEarlierReader(database, slotNameOf(task))
+    }
+  })
+}
+
+class ChangeStream {
+  private readonly task: Task
+  private readonly ledger: Ledger
+  private readonly replication: Database
+  private readonly router: ChangeRouter
   private readonly messages: CopyReader<Message>
-  private readonly formats = new Map<number, { format: Format; fromLsn: bigint; table: Table }>()
   /** The transaction that PostgreSQL is sending, and how many of its changes have come. */
   private begin: Begin | undefined
   private seenChanges = 0
-  /** How far records are written; see Position. It never moves back. */
+  /** How far this stream has read; see Cursor. It never moves back. */
   private lsn: bigint
   private changes: number
   private storedLsn: bigint
   private storedAtMs = 0
   private silenceMs = 0
-  private hasWarnedOfMessages = false
-  private readonly skippedPrefixes = new Set<string>()
+  private isOvertaken = false
 
-  constructor(parts: StreamParts) {
-    const { task, replication, start } = parts
-    this.parts = parts
-    this.output = new Output(task)
+  constructor(task: Task, ledger: Ledger, database: Database, replication: Database) {
+    this.task = task
+    this.ledger = ledger
+    this.replication = replication
+    this.router = new ChangeRouter(task, ledger, database)
+    const start = ledger.wanted()
     this.lsn = this.storedLsn = lsnOf(start.lsn)
     this.changes = start.changes
     // Both names have only letters, digits and "_". Messages are always asked for, because they count as changes.
@@ -75,19 +73,15 @@ export class ChangeStream {
     })
   }
 
-  /** Ends only with an error. */
-  async run(): Promise<never> {
+  /** Resolves when a table waits for changes that this stream has passed. */
+  async run(): Promise<void> {
     const timer = setInterval(() => this.confirm(), confirmMs)
+    // The answer to this is a first message, even if the database is idle.
+    this.replication.connection.once('replicationStart', () => this.confirm())
     try {
-      for (let checkedMs = performance.now(); ; ) {
+      while (!this.isOvertaken) {
         await this.untilMessage()
-        if (await this.parts.producer.transaction((tx) => this.fill(tx))) {
-          this.storedLsn = this.lsn
-          this.storedAtMs = performance.now()
-        }
-        if (this.begin !== undefined || performance.now() - checkedMs < checkTablesMs) continue
-        await this.checkTables()
-        checkedMs = performance.now()
+        await this.ledger.commit((tx) => this.fill(tx))
       }
     } finally {
       clearInterval(timer)
@@ -95,28 +89,28 @@ export class ChangeStream {
   }
 
   private confirm(): void {
-    const { stream } = this.parts.replication.connection
+    const { stream } = this.replication.connection
     if (this.messages.isStarved) this.silenceMs += confirmMs
     if (this.silenceMs > maxSilenceMs) stream.destroy(new Error(`PostgreSQL was silent for ${maxSilenceMs / 1000} s`))
-    if (stream.writable) stream.write(statusUpdate(this.storedLsn, Date.now()))
+    if (stream.writable) stream.write(statusUpdate(this.ledger.confirmedLsn, Date.now()))
   }
 
   private async untilMessage(): Promise<void> {
-    if (!(await this.messages.more())) throw new Error('PostgreSQL ended the replication')
+    const hasMore = await this.messages.more().catch((error: unknown) => {
+      if (isTransient(error)) throw error
+      // It is in the log, so each attempt would meet it again.
+      throw lossOf(this.task, `the changes after ${lsnText(this.lsn)} can't be read: ${reasonOf(error)}`)
+    })
+    if (!hasMore) throw new Error('PostgreSQL ended the replication')
   }
 
-  /** The slot doesn't report that a table was replaced or unpublished: its changes just stop. */
-  private async checkTables(): Promise<void> {
-    const { database, task, tables } = this.parts
-    const replaced = (await findTables(database, task)).find(({ id }, index) => id !== tables[index]!.id)
-    const changed = replaced ?? (await unpublished(database, publicationOf(task), tables))[0]
-    if (changed !== undefined) throw new Error(`${changed.sqlName} was replaced, or has left the publication`)
-  }
-
-  /** Resolves to whether it has written the position. */
+  /** Resolves to whether the position must be stored. */
   private async fill(tx: Transaction): Promise<boolean> {
+    const { ledger, router } = this
+    this.isOvertaken = isBefore(ledger.wanted(), { lsn: lsnText(this.lsn), changes: this.changes })
+    if (this.isOvertaken) return false
     const startedMs = performance.now()
-    const countBefore = this.output.recordCount
+    router.refresh()
     for (;;) {
       const message = this.messages.next()
       if (message === undefined && this.begin === undefined) break
@@ -127,12 +121,13 @@ export class ChangeStream {
       if (this.begin !== undefined && wait === undefined) continue
       if (performance.now() - startedMs > (this.begin === undefined ? commitMs : maxPartMs)) break
     }
+    const hasCaughtUp = ledger.advance({ lsn: lsnText(this.lsn), changes: this.changes })
+    if (router.lastCommitLsn !== undefined) ledger.noteWritten(router.lastCommitLsn + 1n)
     // Without records, the position still follows the log, or the slot would keep what other tables write.
     const isDue = this.lsn > this.storedLsn && startedMs - this.storedAtMs >= confirmMs
-    if (this.output.recordCount === countBefore && !isDue) return false
-    const { task, start } = this.parts
-    const position: Position = { ...start, lsn: lsnText(this.lsn), changes: this.changes }
-    tx.write(task.store.positionRecord(task.name, position))
+    if (router.lastCommitLsn === undefined && !isDue && !hasCaughtUp) return false
+    this.storedLsn = this.lsn
+    this.storedAtMs = performance.now()
     return true
   }
 
@@ -148,9 +143,9 @@ export class ChangeStream {
       case 'keepalive':
         return this.begin === undefined ? this.advance(message.endLsn) : undefined
       case 'relation':
-        return this.learn(message)
+      case 'type':
       case 'untransactional':
-        return this.warnOfMessage(message.prefix)
+        return this.router.learn(message)
       case 'other':
         return undefined
       case 'row':
@@ -159,9 +154,8 @@ export class ChangeStream {
         // PostgreSQL sends transactions in the order of their commits, from the position that we asked for.
         if (this.begin?.lsn !== this.lsn)
           throw new RangeError(`PostgreSQL sent a change from before ${lsnText(this.lsn)}`)
-        if (++this.seenChanges <= this.changes) return undefined
-        this.changes = this.seenChanges
-        return this.output.write(tx, this.recordsOf(message, this.begin))
+        if (++this.seenChanges > this.changes) this.changes = this.seenChanges
+        return this.router.write(tx, message, this.begin, this.seenChanges)
     }
   }
 
@@ -169,59 +163,5 @@ export class ChangeStream {
     if (lsn <= this.lsn) return
     this.lsn = lsn
     this.changes = 0
-  }
-
-  private warnOfMessage(prefix: string): undefined {
-    if (this.hasWarnedOfMessages || !isOutboxMessage(this.parts.task, prefix)) return
-    this.hasWarnedOfMessages = true
-    this.parts.task.log(
-      'warning: messages outside of transactions are skipped; call pg_logical_emit_message(true, ...)',
-    )
-  }
-
-  /** A prefix may be another program's, or a typing error that loses events. */
-  private skip(prefix: string): [] {
-    const { task } = this.parts
-    const [own, name] = [task.settings['outbox.messages'], prefix.slice(0, 100).split(':', 1)[0]!]
-    if (own === '' || this.skippedPrefixes.has(name) || this.skippedPrefixes.size >= maxSkippedPrefixes) return []
-    this.skippedPrefixes.add(name)
-    task.log(`warning: messages with the prefix ${JSON.stringify(name)} are skipped; an event has ${own}:TYPE:KEY`)
-    return []
-  }
-
-  private async learn(relation: Relation): Promise<void> {
-    const { database, task, tables, start } = this.parts
-    const followed = start.tables.find(({ id }) => id === relation.tableId)
-    // A recreated table has another id. It is followed by its name, unless a new snapshot will cover it.
-    const table =
-      tables.find(({ id }) => id === relation.tableId) ??
-      tables.find((one) => one.schema === relation.schema && one.name === relation.name && !getsSnapshot(task, one))
-    if (table === undefined) return void this.formats.delete(relation.tableId)
-    const format = await formatOf(database, task, table, relation, followed?.key ?? [])
-    this.formats.set(relation.tableId, { format, fromLsn: lsnOf(followed?.fromLsn ?? start.lsn), table })
-  }
-
-  private recordsOf(change: Change, { lsn, timeUs, transactionId }: Begin): ProducerRecord[] {
-    const { task } = this.parts
-    if (change.kind === 'message')
-      return isOutboxMessage(task, change.prefix)
-        ? [messageRecordOf(task, change.prefix, change.content)]
-        : this.skip(change.prefix)
-    const origin = { lsn: change.lsn, timeUs, transactionId }
-    if (change.kind === 'row') {
-      const known = this.formats.get(change.tableId)
-      return known === undefined || lsn < known.fromLsn
-        ? []
-        : known.format.recordsOf(change.before, change.after, origin)
-    }
-    return change.tableIds.flatMap((id) => {
-      const known = this.formats.get(id)
-      if (known === undefined || lsn < known.fromLsn || known.table.isOutbox) return []
-      if (task.settings['skipped.operations'] === 'none') return known.format.recordsOf(undefined, undefined, origin)
-      task.log(
-        `warning: ${known.table.sqlName} was truncated; readers learn of that only with skipped.operations: none`,
-      )
-      return []
-    })
   }
 }

@@ -16,14 +16,25 @@ const sessionSettings = Object.entries({
   extra_float_digits: '3',
   lc_monetary: 'C',
   statement_timeout: '0',
+  lock_timeout: '0',
+  transaction_timeout: '0',
   idle_in_transaction_session_timeout: '0',
+  idle_session_timeout: '0',
+  standard_conforming_strings: 'on',
+  default_transaction_read_only: 'off',
+  jit: 'off',
   wal_sender_timeout: '60s',
   synchronize_seqscans: 'off',
   // A policy then fails the snapshot, instead of hiding rows from it.
   row_security: 'off',
 })
-  .map(([name, value]) => `SET ${name} = '${value}'`)
-  .join(';')
+  .map(([name, value]) => `('${name}', '${value}')`)
+  .join()
+
+/** Older servers lack some of the settings. SQL_ASCII holds any bytes, so a conversion to UTF-8 could fail for good. */
+const sessionSql = `SELECT set_config(name, value, false) FROM (VALUES ${sessionSettings}) wanted(name, value)
+  WHERE current_setting(name, true) IS NOT NULL
+  UNION ALL SELECT set_config('client_encoding', 'SQL_ASCII', false) WHERE current_setting('server_encoding') = 'SQL_ASCII'`
 
 /** Other parameters are refused, because they could name another host than the allowed one, or a file. */
 export function checkDatabaseUrl(value: string): string | undefined {
@@ -92,8 +103,10 @@ async function withConnection<Result>(
   signal.addEventListener('abort', destroy)
   try {
     await database.connect()
-    await database.query(sessionSettings)
+    await database.query(sessionSql)
     return await act(database)
+  } catch (error) {
+    throw isCatalogRace(error) ? new Error(`${error.message}, perhaps because a table was altered meanwhile`) : error
   } finally {
     signal.removeEventListener('abort', destroy)
     void database.end()
@@ -108,4 +121,9 @@ export async function select<Row extends object>(
   ...values: unknown[]
 ): Promise<Row[]> {
   return (await database.query<Row>(text, values)).rows
+}
+
+/** PostgreSQL looks names up in its current catalog, where DDL may have changed what a snapshot still shows. */
+export function isCatalogRace(error: unknown): error is Error {
+  return error instanceof Error && 'code' in error && /^(42703|42704|42P01|3F000|XX000)$/.test(String(error.code))
 }

@@ -4,19 +4,22 @@
  */
 import type { ProducerRecord } from '#src/client/index.js'
 import type { Task } from '../connector.js'
-import { checkOutbox, type Table, topicNameOf } from './catalog.js'
+import { topicNameOf } from './catalog.js'
 import type { Column, Row } from './pgoutput.js'
 import type { Format } from './table-format.js'
 
 const byteaTypeId = 17
 
+export function missingOutboxColumn(columns: readonly { readonly name: string }[]): string | undefined {
+  return ['aggregatetype', 'aggregateid', 'payload'].find((wanted) => !columns.some(({ name }) => name === wanted))
+}
+
 /** The prefix keeps users of the database out of all other topics. */
-function outboxTopicOf({ settings }: Task, type: string | null | undefined): string {
+export function outboxTopicOf({ settings }: Task, type: string | null | undefined): string {
   return topicNameOf(`${settings['outbox.topic.prefix']}.${type || 'unknown'}`)
 }
 
-export function outboxFormat(task: Task, table: Table, columns: readonly Column[]): Format {
-  checkOutbox(table, columns)
+export function outboxFormat(task: Task, columns: readonly Column[]): Format {
   const indexOf = (wanted: string): number => columns.findIndex(({ name }) => name === wanted)
   const [type, key, payload] = [indexOf('aggregatetype'), indexOf('aggregateid'), indexOf('payload')]
   const headerColumns = ['id', 'type'].map(indexOf).filter((index) => index >= 0)

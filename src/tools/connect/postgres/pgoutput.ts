@@ -28,6 +28,8 @@ export type Change = { readonly lsn: bigint } & (
       readonly tableId: number
       readonly before: Row | undefined
       readonly after: Row | undefined
+      /** Neither row was read, because no record could hold it. */
+      readonly isOversized?: boolean
     }
   | { readonly kind: 'truncate'; readonly tableIds: readonly number[] }
   | { readonly kind: 'message'; readonly prefix: string; readonly content: Buffer }
@@ -46,9 +48,12 @@ export type Message =
   | Begin
   | { readonly kind: 'commit' | 'keepalive'; readonly endLsn: bigint }
   | ({ readonly kind: 'relation' } & Relation)
+  | { readonly kind: 'type'; readonly typeId: number; readonly name: string }
   | { readonly kind: 'untransactional'; readonly prefix: string }
   | { readonly kind: 'other' }
 
+/** Its JSON, with six characters for each byte at worst, still fits into a string. */
+export const maxRowBytes = 80 << 20
 const epochUs = Date.UTC(2000, 0) * 1000
 /** After the header of XLogData, and the letter of the message. */
 const bodyPosition = 26
@@ -88,6 +93,7 @@ export function parseMessage(bytes: Buffer): Message {
     case 'U':
     case 'D': {
       const tableId = body.uint(4)
+      if (bytes.length > maxRowBytes) return { kind: 'row', lsn, tableId, before: [], after: [], isOversized: true }
       const before = body.letter() === 'N' ? undefined : body.row()
       const after = letter === 'D' ? undefined : body.skip(before === undefined ? 0 : 1).row()
       // An empty old row distinguishes an update from an insert.
@@ -106,8 +112,12 @@ export function parseMessage(bytes: Buffer): Message {
         ? { kind: 'untransactional', prefix }
         : { kind: 'message', lsn, prefix, content: body.skip(4).rest() }
     }
+    case 'Y': {
+      // For a domain, the name is that of its base type.
+      const [typeId, , name] = [body.uint(4), body.name(), body.name()]
+      return { kind: 'type', typeId, name }
+    }
     case 'O':
-    case 'Y':
       return { kind: 'other' }
     default:
       throw new RangeError(`PostgreSQL sent the unknown message "${letter}"`)

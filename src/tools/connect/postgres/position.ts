@@ -3,40 +3,119 @@
  * Runs on: main. Touches: the connector's transactional id.
  */
 import type { Producer } from '#src/client/index.js'
-import type { Task } from '../connector.js'
+import type { Gap, Task } from '../connector.js'
+import { lsnOf } from './pgoutput.js'
+import type { Layout } from './shape.js'
 
-export interface Position {
-  readonly version: 1
-  /** The server's system identifier, and the database's name. */
-  readonly source: string
-  readonly slot: string
+/** A place in the order of commits. */
+export interface Cursor {
   /** Every transaction whose commit record begins before this is stored. */
-  readonly lsn: string
+  lsn: string
   /** How many changes are stored of the transaction whose commit record begins at `lsn`. */
-  readonly changes: number
-  readonly tables: readonly FollowedTable[]
+  changes: number
 }
 
+export interface Position extends Cursor {
+  /** It is 2 while a table has `copy` or `behind`, because a release that knows only 1 would skip its rows. */
+  version: 1 | 2
+  /** The server's system identifier, and the database's name. */
+  source: string
+  slot: string
+  /** The server's major version. Releases before 0.20 stored neither this nor the next two. */
+  major?: number
+  timeline?: { readonly id: number; readonly fromLsn: string }
+  /** The records reflect nothing of the log from here on. */
+  writtenLsn?: string
+  /** The number of the last repair that was begun. */
+  repair?: number
+  /** Gaps of the logical messages, which have no table. */
+  gaps?: TableGap[] | undefined
+  tables: FollowedTable[]
+}
+
+export interface TableGap extends Pick<Gap, 'reason' | 'fix'> {
+  /** Nothing is missing once the cause is gone, so the gap ends by itself. */
+  readonly isPassing?: true | undefined
+  /** The copy in progress covers it. */
+  isHealing?: true | undefined
+}
+
+/** A table of the configuration, or a child by inheritance, whose records go to its parent's topic. */
 export interface FollowedTable {
   readonly id: number
-  readonly sqlName: string
-  readonly key: readonly string[]
+  /** With its schema, and quoted for SQL. A child keeps its first name, which is part of its keys. */
+  sqlName: string
+  /** As the configuration names it. Releases before 0.20 stored neither this nor the next three. */
+  given: string
+  schema: string
+  name: string
+  topic: string
+  isOutbox?: boolean
+  parentId?: number
+  isDropped?: true | undefined
+  /** As of the last copy. */
+  key: readonly string[]
   /** The table's snapshot holds the transactions before this. */
-  readonly fromLsn: string
+  fromLsn: string
+  /** The table's own cursor, from the start of a copy until its changes have caught up with the others'. */
+  behind?: Cursor | undefined
+  /** The first copy, until it is complete. */
+  copy?: FirstCopy | undefined
+  /** Each snapshot but the last of a first copy that was interrupted, and the last key that it covers. */
+  parts?: CopiedPart[] | undefined
+  /** A comparison with the topic that is due. A child's is its parent's. */
+  recopy?: Recopy | undefined
+  /** A child's are its parent's. */
+  gaps?: TableGap[] | undefined
+  /** What the stream has met that the table's shape doesn't explain, until the next survey judges it. */
+  sightings?: Sighting[] | undefined
 }
 
-export const usualTimeoutMs = 60_000
+export interface FirstCopy {
+  /** No change of any table is sent before it is complete. */
+  readonly isBlocking?: boolean
+  isBegun?: true
+}
+
+export interface CopiedPart {
+  readonly lsn: string
+  /** In PostgreSQL's text. */
+  lastKey: readonly string[]
+}
+
+export interface Recopy {
+  /** Tells a request apart from one that came while the copy ran. */
+  readonly id: string
+  /** Only these partitions are compared, with the records since `sinceMs`. */
+  readonly partitions?: readonly number[]
+  readonly sinceMs?: number
+}
+
+export type Sighting = { readonly partitionId: number; readonly name: string } | { readonly layout: Layout }
+
+export function isBefore(one: Cursor, other: Cursor): boolean {
+  return one.lsn === other.lsn ? one.changes < other.changes : lsnOf(one.lsn) < lsnOf(other.lsn)
+}
+
+/** The slot must keep the log from here on. */
+export function lowestOf(position: Position): Cursor {
+  return position.tables.reduce<Cursor>((low, { behind }) => (behind && isBefore(behind, low) ? behind : low), position)
+}
+
+/** The table and its children. */
+export function familyOf({ tables }: Position, root: FollowedTable): FollowedTable[] {
+  return tables.filter((table) => table === root || table.parentId === root.id)
+}
 
 /** Fences earlier owners, and only then reads the position, so that none of them can move it afterwards. */
 export async function withPosition<Result>(
   { store, name, signal }: Task,
-  transactionTimeoutMs: number,
   act: (producer: Producer, position: Position | undefined) => Promise<Result>,
 ): Promise<Result> {
   signal.throwIfAborted()
   const producer = store.client.producer({
     transactionalId: store.idOf(name),
-    transactionTimeoutMs,
+    transactionTimeoutMs: 60_000,
     bufferBytes: 2 << 20,
     lingerMs: 20,
   })
@@ -46,12 +125,4 @@ export async function withPosition<Result>(
   } finally {
     await producer.close()
   }
-}
-
-export async function storePosition(
-  { store, name }: Task,
-  producer: Producer,
-  position: Position | null,
-): Promise<void> {
-  await producer.transaction((tx) => tx.write(store.positionRecord(name, position)))
 }

@@ -1,18 +1,17 @@
 /**
- * The connector `postgres`: its settings, and the order of its steps: slot, snapshot, stream.
+ * The connector `postgres`: its settings, and what can be done with it while it doesn't run.
  * Runs on: main. Touches: the database, the connector's position.
  */
-import type { Producer } from '#src/client/index.js'
-import { type ConnectorClass, failure, type Offset, type Task } from '../connector.js'
+import { type ConnectorClass, failure, type Offset, type Retention, type Task } from '../connector.js'
 import { checkTopic, countUpTo, durationUpTo, matching, oneOf, type SettingRows } from '../settings.js'
-import { checkTables, findTables, getsSnapshot, keyOf, prefixOf, type Table, topicOf } from './catalog.js'
-import { ChangeStream } from './change-stream.js'
-import { checkDatabaseUrl, type Database, withDatabase, withReplication } from './database.js'
-import { Output } from './output.js'
+import { prefixOf } from './catalog.js'
+import { checkDatabaseUrl, withDatabase } from './database.js'
+import { protect } from './inspection.js'
+import { gapsOf } from './ledger.js'
 import { lsnOf } from './pgoutput.js'
-import { type Position, storePosition, usualTimeoutMs, withPosition } from './position.js'
-import { dropSlot, findSlot, prepareSlot, slotNameOf } from './slot.js'
-import { newTablesOf, takeSnapshot } from './snapshot.js'
+import { type Position, withPosition } from './position.js'
+import { runSession } from './session.js'
+import { dropSlot, findSlot, primaryOf, slotNameOf } from './slot.js'
 
 const plainName = matching(/^[a-z\d_]{1,63}$/, 'up to 63 small letters, digits and "_"')
 
@@ -43,9 +42,14 @@ const rows: SettingRows = {
     check: oneOf('initial', 'no_data'),
   },
   'snapshot.timeout': {
-    description: 'How long copying one table may take.',
+    description: 'How long a copy may wait for its next row.',
     defaultValue: '1h',
     check: durationUpTo('7d'),
+  },
+  'snapshot.part.rows': {
+    description: 'The most rows that a snapshot commits at once.',
+    defaultValue: '100000',
+    check: countUpTo(10_000_000),
   },
   'decimal.handling.mode': {
     description: 'The form of numeric and money.',
@@ -56,6 +60,16 @@ const rows: SettingRows = {
     description: 'With none, TRUNCATE gives a record.',
     defaultValue: 't',
     check: oneOf('t', 'none'),
+  },
+  'removed.rows': {
+    description: 'With keep, rows that TRUNCATE or a dropped partition removes are no gap.',
+    defaultValue: 'gap',
+    check: oneOf('gap', 'keep'),
+  },
+  'errors.tolerance': {
+    description: 'With all, a record that is too large for its topic is a gap, and not a failure.',
+    defaultValue: 'none',
+    check: oneOf('none', 'all'),
   },
   'slot.name': { description: 'The replication slot. Default: streambus_NAME.', defaultValue: '', check: plainName },
   'publication.name': { description: "The publication. Default: the slot's name.", defaultValue: '', check: plainName },
@@ -68,69 +82,38 @@ export const postgres: ConnectorClass = {
     settings['tables'] || settings['outbox.table'] || settings['outbox.messages']
       ? undefined
       : ['tables', 'is missing; set it, outbox.table or outbox.messages'],
-  run: (task) => withDatabase(task, (database) => run(database, task)),
-  async retained(task) {
-    const slot = await withDatabase(task, (database) => findSlot(database, slotNameOf(task)))
-    if (!slot?.isLost) return { retainedBytes: slot?.retainedBytes ?? undefined }
-    return { loss: `PostgreSQL has given up the slot ${slotNameOf(task)}, so the connector can't continue` }
-  },
+  run: runSession,
+  retained,
+  gaps: async ({ store, name }) => gapsOf(await store.position<Position>(name)),
+  protect: (task) =>
+    withDatabase(task, async (database) => {
+      const position = await task.store.position<Position>(task.name)
+      if (position?.source === (await primaryOf(database)).source) await protect(database, task, position.tables)
+    }),
   topics,
   offsets,
   alterOffsets,
-  reset: (task) =>
-    withPosition(task, usualTimeoutMs, async (producer, position) => {
-      await withDatabase(task, (database) => dropSlot(database, task, position)).catch((error: unknown) => {
-        // A connector that never reached its database has nothing there.
-        if (position !== undefined) throw error
-      })
-      await storePosition(task, producer, null)
-    }),
+  reset,
 }
 
-async function run(database: Database, task: Task): Promise<void> {
-  const tables = await findTables(database, task)
-  await checkTables(database, task, tables)
-  const position = await withPosition(task, usualTimeoutMs, (producer, stored) =>
-    prepare(database, task, tables, producer, stored),
-  )
-  task.report()
-  if (newTablesOf(tables, position).length > 0) await takeSnapshot(task, tables)
-  await withPosition(task, usualTimeoutMs, async (producer, start) => {
-    if (start === undefined || newTablesOf(tables, start).length > 0)
-      throw new Error('another worker has changed the position')
-    task.log(`following changes from ${start.lsn}`)
-    await withReplication(task, (replication) =>
-      new ChangeStream({ task, database, replication, producer, tables, start }).run(),
-    )
-  })
+async function retained(task: Task): Promise<Retention> {
+  const slot = await withDatabase(task, (database) => findSlot(database, slotNameOf(task)))
+  if (!slot?.isLost) return { retainedBytes: slot?.retainedBytes ?? undefined }
+  return { loss: `PostgreSQL has given up the slot ${slotNameOf(task)}, so the connector can't continue` }
 }
 
-async function prepare(
-  database: Database,
-  task: Task,
-  tables: readonly Table[],
-  producer: Producer,
-  stored: Position | undefined,
-): Promise<Position> {
-  const output = new Output(task)
-  for (const table of tables) if (!table.isOutbox) await output.createTopic(topicOf(task, table))
-  const start = await prepareSlot(database, task, tables, stored)
-  const followed = start.tables.flatMap((known) => {
-    const table = tables.find(({ id }) => id === known.id)
-    if (table === undefined) task.log(`no longer following the table that was ${known.sqlName}`)
-    return table === undefined ? [] : [{ ...known, sqlName: table.sqlName }]
+function reset(task: Task): Promise<void> {
+  const { store, name } = task
+  return withPosition(task, async (producer, position) => {
+    await withDatabase(task, (database) => dropSlot(database, task, position)).catch((error: unknown) => {
+      // A connector that never reached its database has nothing there.
+      if (position !== undefined) throw error
+    })
+    await producer.transaction((tx) => {
+      for (const { id } of position?.tables ?? []) tx.write(store.positionRecord(`${name}/${id}`, null))
+      tx.write(store.positionRecord(name, null))
+    })
   })
-  for (const { id, sqlName } of newTablesOf(tables, start).filter((table) => !getsSnapshot(task, table))) {
-    if (start.tables.some((known) => known.sqlName === sqlName)) {
-      task.log(
-        `warning: ${sqlName} was recreated and gets no snapshot, so rows from before it was published are missing`,
-      )
-    }
-    followed.push({ id, sqlName, key: await keyOf(database, id), fromLsn: start.lsn })
-  }
-  const position = { ...start, tables: followed }
-  await storePosition(task, producer, position)
-  return position
 }
 
 async function topics(task: Task): Promise<string[]> {
@@ -153,7 +136,7 @@ async function alterOffsets(task: Task, given: readonly Offset[]): Promise<void>
     partition,
     offset: { lsn, changes = 0 },
   } = given[0]!
-  await withPosition(task, usualTimeoutMs, async (producer, position) => {
+  await withPosition(task, async (producer, position) => {
     const isLsn = typeof lsn === 'string' && /^[\dA-F]{1,8}\/[\dA-F]{1,8}$/i.test(lsn)
     const isCount = typeof changes === 'number' && Number.isSafeInteger(changes) && changes >= 0
     if (position === undefined || given.length > 1 || partition['slot'] !== position.slot || !isLsn || !isCount) {
@@ -162,6 +145,9 @@ async function alterOffsets(task: Task, given: readonly Offset[]): Promise<void>
     const slot = await withDatabase(task, (database) => findSlot(database, position.slot))
     if (slot?.lsn && lsnOf(lsn) < lsnOf(slot.lsn))
       throw failure(`the slot has passed ${lsn}`, `Use ${slot.lsn} or later.`)
-    await storePosition(task, producer, { ...position, lsn, changes })
+    if (position.version !== 1)
+      throw failure(`${task.name} is copying a table`, 'Resume it until the copy is done, or delete its offsets.')
+    const moved: Position = { ...position, lsn, changes }
+    await producer.transaction((tx) => tx.write(task.store.positionRecord(task.name, moved)))
   })
 }

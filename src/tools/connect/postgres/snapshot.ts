@@ -1,143 +1,140 @@
 /**
  * Copies the rows that tables have when a connector first sees them.
- * Runs on: main. Touches: those tables and their topics, a temporary slot.
+ * Runs on: main. Touches: those tables and their topics.
  *
- * Each table is one transaction at the broker, so an interrupted copy leaves nothing visible. The next attempt takes a
- * newer snapshot, and the stream skips that table's changes up to there. The connector's own slot stays where it is.
+ * Rows are committed in parts, in the order of their keys. After an interruption, a newer snapshot continues behind the
+ * last key. The table's changes wait in the slot meanwhile, and each is then sent only if its row was copied before it.
  */
-import { randomBytes } from 'node:crypto'
 import { countText } from '#core/base/text/quantities.js'
-import { type Producer, StreamBusError, type Transaction } from '#src/client/index.js'
-import { failure, type Task } from '../connector.js'
-import { millisecondsOf } from '../settings.js'
-import { columnsOf, keyOf, leavesSql, type Table } from './catalog.js'
-import { CopyReader } from './copy-reader.js'
-import { type Database, select, withDatabase, withReplication } from './database.js'
+import { repairCommand, type Task } from '../connector.js'
+import { type Database, withDatabase } from './database.js'
+import type { Ledger } from './ledger.js'
 import { Output } from './output.js'
 import { lsnOf, type Row } from './pgoutput.js'
-import { type Position, withPosition } from './position.js'
-import { publicationOf } from './slot.js'
-import { formatOf } from './table-format.js'
+import type { FollowedTable } from './position.js'
+import { readShapes, sentColumnsOf, type Shape } from './shape.js'
+import { beginSnapshot, formatOf, oversizedRow, TableRows } from './table-rows.js'
 
+/** A part is shorter while other tables stream, because they wait for it. */
+const maxPartMs = { blocking: 10_000, streaming: 300 }
+const maxInterruptions = 100
 const progressMs = 5000
-const escapes: Readonly<Record<string, string>> = { b: '\b', f: '\f', n: '\n', r: '\r', t: '\t', v: '\v' }
+/** An extension's type may compare differently in ORDER BY and in WHERE, if its schema isn't on the search path. */
+const orderedTypes = /^(int[248]|text|varchar|bpchar|uuid|numeric|date|timestamp(tz)?|bytea|bool)$/
 
-export function newTablesOf(tables: readonly Table[], position: Position): Table[] {
-  return tables.filter((table) => !position.tables.some(({ id }) => id === table.id))
-}
-
-export async function takeSnapshot(task: Task, tables: readonly Table[]): Promise<void> {
-  const timeout = task.settings['snapshot.timeout']!
-  await withPosition(task, millisecondsOf(timeout), async (producer, position) => {
-    if (position !== undefined)
-      await withDatabase(task, (database) =>
-        copyTables(database, task, producer, position, newTablesOf(tables, position)),
-      )
-  }).catch((error: unknown) => {
-    if (StreamBusError.from(error).name !== 'INVALID_TRANSACTION_TIMEOUT') throw error
-    throw failure(
-      `snapshot.timeout is ${timeout}, which exceeds the broker's maxTransactionTimeoutMs`,
-      'Change one of them.',
-    )
+/** The tables whose first copy can run now. */
+export function firstCopiesOf(ledger: Ledger): FollowedTable[] {
+  return ledger.position.tables.filter((table) => {
+    if (table.copy === undefined || (ledger.shapes.get(table.id)?.published ?? null) === null) return false
+    return (ledger.tableOf(table.parentId) ?? table).recopy === undefined
   })
 }
 
-async function copyTables(
+export async function takeSnapshot(task: Task, ledger: Ledger, tables: readonly FollowedTable[]): Promise<void> {
+  await ledger.commit(() => {
+    for (const table of tables) ledger.hold(table, 0n)
+  })
+  await withDatabase(task, async (database) => {
+    const lsn = await beginSnapshot(database, task)
+    const ids = tables.map(({ id }) => id)
+    const shapes = await readShapes(database, task, ids)
+    for (const table of tables) {
+      const shape = shapes.get(table.id)
+      if (!firstCopiesOf(ledger).includes(table)) continue
+      if (shape === undefined || shape.published === null)
+        throw new Error(`${table.sqlName} left the publication during the snapshot`)
+      if (!table.copy!.isBegun || canContinue(ledger, table, shape))
+        await copyTable(database, task, ledger, { table, shape, lsn })
+      else await ledger.commit(() => ledger.requestRecopy(table))
+    }
+  })
+}
+
+function isOrdered(shape: Shape): boolean {
+  const types = shape.key.map((name) => sentColumnsOf(shape).find((column) => column.name === name)?.type)
+  return types.length > 0 && types.every((type) => type && orderedTypes.test(type.name) && !type.members?.length)
+}
+
+/** If not, the table is compared with what its topic has so far. */
+function canContinue(ledger: Ledger, table: FollowedTable, shape: Shape): boolean {
+  const { gaps } = ledger.tableOf(table.parentId) ?? table
+  const hasParts = table.parts !== undefined && table.parts.length < maxInterruptions
+  return hasParts && gaps === undefined && `${table.key}` === `${shape.key}` && isOrdered(shape)
+}
+
+async function copyTable(
   database: Database,
   task: Task,
-  producer: Producer,
-  start: Position,
-  tables: readonly Table[],
+  ledger: Ledger,
+  { table, shape, lsn }: { table: FollowedTable; shape: Shape; lsn: string },
 ): Promise<void> {
-  const fromLsn = await beginSnapshot(database, task)
-  const timeout = task.settings['snapshot.timeout']!
-  let position = start
-  for (const table of tables) {
-    const { id, sqlName } = table
-    const startedMs = performance.now()
-    position = { ...position, tables: [...position.tables, { id, sqlName, key: await keyOf(database, id), fromLsn }] }
-    try {
-      const count = await producer.transaction(async (tx) => {
-        const copied = await copyTable(database, task, tx, table, lsnOf(fromLsn))
-        tx.write(task.store.positionRecord(task.name, position))
-        return copied
-      })
-      task.log(`snapshot of ${sqlName}: done, ${countText(count)} ${count === 1 ? 'row' : 'rows'}`)
-    } catch (error) {
-      if (performance.now() - startedMs < millisecondsOf(timeout)) throw error
-      throw failure(
-        `the snapshot of ${sqlName} took longer than ${timeout}`,
-        "Raise snapshot.timeout, and the broker's maxTransactionTimeoutMs.",
-      )
-    }
-  }
-}
-
-/** Begins a transaction that sees exactly the commits before the returned position. */
-function beginSnapshot(database: Database, task: Task): Promise<string> {
-  return withReplication(task, async (replication) => {
-    const name = `streambus_snapshot_${randomBytes(8).toString('hex')}`
-    const [slot] = await select<{ consistent_point: string; snapshot_name: string }>(
-      replication,
-      `CREATE_REPLICATION_SLOT ${name} TEMPORARY LOGICAL pgoutput EXPORT_SNAPSHOT`,
-    )
-    await database.query('BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY')
-    await database.query(`SET TRANSACTION SNAPSHOT ${database.escapeLiteral(slot!.snapshot_name)}`)
-    return slot!.consistent_point
-  })
-}
-
-/** Keeps the table as it is from now on. One that was rewritten or replaced would look empty to an older snapshot. */
-async function lock(database: Database, { id, sqlName }: Table): Promise<void> {
-  await database.query(`SELECT FROM ${sqlName} LIMIT 0`)
-  const sql = `SELECT FROM ${leavesSql}
-    AND (relfilenode IS DISTINCT FROM pg_relation_filenode(c.oid) OR to_regclass($2) <> $1::oid)`
-  if ((await select(database, sql, id, sqlName)).length > 0)
-    throw new Error(`${sqlName} was rewritten during the snapshot`)
-}
-
-async function copyTable(database: Database, task: Task, tx: Transaction, table: Table, lsn: bigint): Promise<number> {
-  await lock(database, table)
-  // Since version 15, a publication can leave out columns and rows.
-  const [found] = await select<{ published: { attnames?: string[] | null; rowfilter?: string | null } }>(
-    database,
-    `SELECT to_json(p) AS published FROM pg_publication_tables p
-     WHERE pubname = $1 AND schemaname = $2 AND tablename = $3`,
-    publicationOf(task),
-    table.schema,
-    table.name,
-  )
-  if (found === undefined) throw new Error(`${table.sqlName} left the publication during the snapshot`)
-  const { attnames, rowfilter } = found.published
-  const columns = (await columnsOf(database, table.id)).filter(({ name }) => attnames?.includes(name) ?? true)
-  const format = await formatOf(database, task, table, { ...table, tableId: table.id, isFull: true, columns }, [])
-  const names = columns.map(({ name }) => database.escapeIdentifier(name)).join()
-  const from = `${table.isPartitioned ? '' : 'ONLY'} ${table.sqlName} WHERE ${rowfilter ?? 'true'}`
-  const rows = new CopyReader(database, `COPY (SELECT ${names} FROM ${from}) TO STDOUT`, parseRow)
-  const origin = { lsn, timeUs: Date.now() * 1000, transactionId: null }
-  const output = new Output(task)
+  const earlier = table.parts ?? []
+  const order = isOrdered(shape) ? { lastKey: earlier.at(-1)?.lastKey } : undefined
+  const [output, format] = [new Output(task, ledger), formatOf(database, task, table, shape)]
+  await output.openTopic(table.topic)
+  if (earlier.length > 0) task.log(`snapshot of ${table.sqlName}: continuing after the key (${order!.lastKey})`)
+  else if (table.parentId === undefined) await warnOfRecords(task, table)
+  const rows = await TableRows.open(database, task, shape, { order })
+  const keyIndexes = shape.key.map((name) => sentColumnsOf(shape).findIndex((column) => column.name === name))
+  const origin = { lsn: lsnOf(lsn), timeUs: Date.now() * 1000, transactionId: null }
+  const partMs = table.copy!.isBlocking ? maxPartMs.blocking : maxPartMs.streaming
+  let count = 0
+  let last: Row | undefined
   const progress = setInterval(
-    () => task.log(`snapshot of ${table.sqlName}: ${countText(output.recordCount)} rows so far`),
+    () => task.reportProgress(`snapshot of ${table.sqlName}: ${countText(count)} rows so far`),
     progressMs,
   )
   try {
-    while (await rows.more()) {
-      for (let row = rows.next(); row !== undefined; row = rows.next()) {
-        const wait = output.write(tx, format.recordsOf(undefined, row, origin))
-        if (wait !== undefined) await wait
-      }
+    for (let hasMore: boolean | undefined; hasMore !== false; ) {
+      hasMore = await rows.more()
+      await ledger.commit(async (tx) => {
+        // A survey has found that the table was replaced, or has left the publication.
+        if (ledger.tableOf(table.id) !== table || table.behind === undefined)
+          throw new Error(`${table.sqlName} was altered during the snapshot`)
+        if (!table.copy!.isBegun) ledger.setShape(table.id, shape)
+        const [endMs, endCount] = [performance.now() + partMs, count + Number(task.settings['snapshot.part.rows'])]
+        while (hasMore && count < endCount && performance.now() < endMs) {
+          for (let row = rows.next(); row !== undefined; row = count < endCount ? rows.next() : undefined) {
+            count++
+            if (row !== oversizedRow) last = row
+            const wait =
+              row === oversizedRow
+                ? output.skipOversized(table)
+                : output.write(tx, format.recordsOf(undefined, row, origin), table)
+            if (wait === undefined) continue
+            await wait
+            if (performance.now() >= endMs) break
+          }
+          hasMore = await rows.moreWithin(endMs - performance.now())
+        }
+        ledger.noteWritten(origin.lsn)
+        Object.assign(table, { key: shape.key, fromLsn: lsn })
+        table.copy = hasMore === false ? undefined : { ...table.copy, isBegun: true }
+        const own = table.copy && order && last ? [{ lsn, lastKey: keyIndexes.map((index) => last![index]!) }] : []
+        table.parts = earlier.length + own.length > 0 ? [...earlier, ...own] : undefined
+        if (table.copy === undefined) ledger.release(table)
+      })
     }
-    return output.recordCount
   } finally {
     clearInterval(progress)
+    task.reportProgress(undefined)
   }
+  task.log(`snapshot of ${table.sqlName}: done, ${countText(count)} ${count === 1 ? 'row' : 'rows'}`)
 }
 
-function parseRow(bytes: Buffer): Row {
-  const line = bytes.toString('utf8', 0, bytes.length - 1)
-  return line.includes('\\') ? line.split('\t').map(unescaped) : line.split('\t')
-}
-
-function unescaped(text: string): string | null {
-  return text === '\\N' ? null : text.replace(/\\(.)/g, (_, letter: string) => escapes[letter] ?? letter)
+async function warnOfRecords(task: Task, { topic, sqlName }: FollowedTable): Promise<void> {
+  const consumer = task.store.client.consumer({
+    topic,
+    from: 'earliest',
+    untilEnd: true,
+    creditBytes: 1024,
+    signal: task.signal,
+  })
+  const { done } = await consumer
+    .records()
+    .next()
+    .finally(() => consumer.close())
+  if (done) return
+  const command = repairCommand(task, 'recopy', sqlName)
+  task.log(`warning: ${topic} has records already. If some are of rows that are gone, this deletes them: ${command}`)
 }

@@ -1,20 +1,19 @@
 /**
  * Turns the changes of a table into records with Debezium's keys and envelope.
- * Runs on: main. Touches: the database's catalog, once for each layout of a table.
+ * Runs on: main. Touches: nothing.
  */
 import { releaseVersion } from '#core/version.js'
 import type { ProducerRecord } from '#src/client/index.js'
 import type { Task } from '../connector.js'
-import { keyOf, prefixOf, type Table, topicOf, typeOf } from './catalog.js'
-import type { Database } from './database.js'
-import { outboxFormat } from './outbox.js'
-import type { Relation, Row } from './pgoutput.js'
-import { converterOf, type ToJson, unavailableJson } from './values.js'
+import { prefixOf } from './catalog.js'
+import type { Row } from './pgoutput.js'
+import type { FollowedTable } from './position.js'
+import { type ColumnType, converterOf, type ToJson, unavailableJson } from './values.js'
 
 export interface Origin {
   readonly lsn: bigint
   readonly timeUs: number
-  /** Null in a snapshot. */
+  /** Null in a copy. */
   readonly transactionId: number | null
 }
 
@@ -30,48 +29,22 @@ interface Field {
   readonly unavailable: string
 }
 
-interface Layout {
-  readonly fields: readonly Field[]
-  readonly key: readonly Field[]
+export interface Columns {
+  readonly columns: readonly { readonly name: string; readonly type: ColumnType }[]
+  readonly key: readonly string[]
+  /** An update's old row has all columns. */
   readonly isFull: boolean
 }
 
-/** `earlierKey` serves if the catalog has changed since `relation` was logged. */
-export async function formatOf(
-  database: Database,
-  task: Task,
-  table: Table,
-  relation: Relation,
-  earlierKey: readonly string[],
-): Promise<Format> {
-  const { columns, isFull, tableId } = relation
-  if (table.isOutbox) return outboxFormat(task, table, columns)
-  const fields = new Map<string, Field>()
-  for (const [index, { name, typeId, modifier }] of columns.entries()) {
-    const type = await typeOf(database, typeId, modifier)
-    const toJson = converterOf(type, task.settings['decimal.handling.mode']!)
-    fields.set(name, { index, label: `${JSON.stringify(name)}:`, toJson, unavailable: unavailableJson(type) })
-  }
-  const identity = columns.filter(({ isIdentity }) => isIdentity).map(({ name }) => name)
-  const fits = (names: readonly string[]): boolean =>
-    names.length > 0 && names.every((name) => identity.includes(name)) && (isFull || names.length === identity.length)
-  const key = [await keyOf(database, tableId), earlierKey].find(fits) ?? (isFull ? [] : identity)
-  return new TableFormat(task, table, database.database!, {
-    fields: [...fields.values()],
-    key: key.map((name) => fields.get(name)!),
-    isFull,
-  })
-}
-
-function rowJson(fields: readonly Field[], row: Row): string {
-  let json = '{'
+function membersJson(fields: readonly Field[], row: Row): string {
+  let json = ''
   let comma = ''
   for (const field of fields) {
     const text = row[field.index]
     json += comma + field.label + (text === null ? 'null' : text === undefined ? field.unavailable : field.toJson(text))
     comma = ','
   }
-  return `${json}}`
+  return json
 }
 
 /** Keeps the last text, because many records in a row have the same time. */
@@ -87,17 +60,30 @@ class Times {
   }
 }
 
-class TableFormat implements Format {
+export class TableFormat implements Format {
   private readonly topic: string
-  private readonly layout: Layout
+  private readonly fields: readonly Field[]
+  private readonly key: readonly Field[]
+  private readonly isFull: boolean
+  /** Children by inheritance share a topic but no index, so their keys name them, as Debezium's do after rerouting. */
+  private readonly keyEnd: string
   /** The fields of `source` that never change. */
   private readonly source: string
   private readonly committed = new Times()
   private readonly processed = new Times()
 
-  constructor(task: Task, table: Table, db: string, layout: Layout) {
-    this.topic = topicOf(task, table)
-    this.layout = layout
+  constructor(task: Task, table: FollowedTable, db: string, { columns, key, isFull }: Columns) {
+    this.topic = table.topic
+    this.fields = columns.map(({ name, type }, index) => ({
+      index,
+      label: `${JSON.stringify(name)}:`,
+      toJson: converterOf(type, task.settings['decimal.handling.mode']!),
+      unavailable: unavailableJson(type),
+    }))
+    this.key = key.map((name) => this.fields[columns.findIndex((column) => column.name === name)]!)
+    this.isFull = isFull
+    this.keyEnd =
+      table.parentId === undefined ? '}' : `,"__dbz__physicalTableIdentifier":${JSON.stringify(table.sqlName)}}`
     const source = {
       version: releaseVersion,
       connector: 'postgresql',
@@ -109,42 +95,53 @@ class TableFormat implements Format {
     this.source = JSON.stringify(source).slice(1, -1)
   }
 
+  rowJson(row: Row): string {
+    return `{${membersJson(this.fields, row)}}`
+  }
+
+  keyJson(row: Row): string | null {
+    return this.key.length === 0 ? null : `{${membersJson(this.key, row)}${this.keyEnd}`
+  }
+
   recordsOf(before: Row | undefined, after: Row | undefined, origin: Origin): ProducerRecord[] {
-    if (after === undefined)
-      return before === undefined ? [this.record('t', null, null, origin)] : this.deletion(before, origin)
-    if (before === undefined) return [this.record(origin.transactionId === null ? 'r' : 'c', null, after, origin)]
-    if (before.length === 0) return [this.record('u', null, after, origin)]
+    if (after === undefined) {
+      if (before === undefined) return [this.record('t', null, null, null, origin)]
+      return this.correctionOf(this.keyJson(before), this.rowJson(before), null, origin)
+    }
+    if (before === undefined || before.length === 0) {
+      const op = before !== undefined ? 'u' : origin.transactionId === null ? 'r' : 'c'
+      return [this.record(op, this.keyJson(after), null, this.rowJson(after), origin)]
+    }
     // An unchanged large value is never null, so null in the old row means that it wasn't sent either.
     const whole = after.map((text, index) => (text === undefined ? (before[index] ?? undefined) : text))
-    const { key, isFull } = this.layout
-    if (key.every(({ index }) => before[index] === whole[index]))
-      return [this.record('u', isFull ? before : null, whole, origin)]
+    const [oldKey, key] = [this.keyJson(before), this.keyJson(whole)]
+    if (this.key.every(({ index }) => before[index] === whole[index]))
+      return [this.record('u', key, this.isFull ? this.rowJson(before) : null, this.rowJson(whole), origin)]
     return [
-      ...this.deletion(before, origin).map((record) => ({
+      ...this.recordsOf(before, undefined, origin).map((record) => ({
         ...record,
-        headers: { '__debezium.newkey': rowJson(key, whole) },
+        headers: { '__debezium.newkey': key },
       })),
-      { ...this.record('c', null, whole, origin), headers: { '__debezium.oldkey': rowJson(key, before) } },
+      { ...this.record('c', key, null, this.rowJson(whole), origin), headers: { '__debezium.oldkey': oldKey } },
     ]
   }
 
-  private deletion(before: Row, origin: Origin): ProducerRecord[] {
-    const record = this.record('d', before, null, origin)
-    return record.key === null ? [record] : [record, { ...record, value: null }]
+  /** The records that turn one row's JSON into another. Null is no row. */
+  correctionOf(key: string | null, before: string | null, after: string | null, origin: Origin): ProducerRecord[] {
+    const record = this.record(after === null ? 'd' : before === null ? 'r' : 'u', key, before, after, origin)
+    return after !== null || key === null ? [record] : [record, { ...record, value: null }]
   }
 
   private record(
     op: string,
-    before: Row | null,
-    after: Row | null,
+    key: string | null,
+    before: string | null,
+    after: string | null,
     { lsn, timeUs, transactionId }: Origin,
   ): ProducerRecord {
-    const { fields, key } = this.layout
-    const row = after ?? before
-    const rows = `"before":${before && rowJson(fields, before)},"after":${after && rowJson(fields, after)}`
-    const place = `"snapshot":"${op === 'r'}","txId":${transactionId},"lsn":${lsn}`
+    const place = `"snapshot":"${transactionId === null}","txId":${transactionId},"lsn":${lsn}`
     const source = `"source":{${this.source},${this.committed.json(timeUs)},${place}}`
-    const value = `{${rows},${source},"transaction":null,"op":"${op}",${this.processed.json(Date.now() * 1000)}}`
-    return { topic: this.topic, key: key.length === 0 || row === null ? null : rowJson(key, row), value }
+    const end = `"transaction":null,"op":"${op}",${this.processed.json(Date.now() * 1000)}`
+    return { topic: this.topic, key, value: `{"before":${before},"after":${after},${source},${end}}` }
   }
 }

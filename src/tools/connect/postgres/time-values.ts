@@ -38,7 +38,7 @@ function timeOfDayUs(text: string): number {
 }
 
 /** Columns with up to three fractional digits count milliseconds. */
-function unitUs(precision: number): number {
+export function unitUs(precision: number): number {
   return precision >= 0 && precision <= 3 ? 1000 : 1
 }
 

@@ -3,13 +3,23 @@
  * Runs on: main. Touches: nothing.
  */
 import { parse as parseArray } from 'postgres-array'
-import { dateJson, intervalJson, timeJson, timestampJson, zonedTimeJson, zonedTimestampJson } from './time-values.js'
+import {
+  dateJson,
+  intervalJson,
+  timeJson,
+  timestampJson,
+  unitUs,
+  zonedTimeJson,
+  zonedTimestampJson,
+} from './time-values.js'
 
 export interface ColumnType {
   readonly name: string
   /** The length, precision or scale, as PostgreSQL encodes it. -1: none. */
   readonly modifier: number
   readonly element?: ColumnType | undefined
+  /** An enum's labels, oldest first, or the numbers of a composite's attributes. */
+  readonly members?: readonly string[] | undefined
 }
 
 export type ToJson = (text: string) => string
@@ -60,11 +70,43 @@ export function converterOf({ name, modifier, element }: ColumnType, decimals: s
   return conversion === undefined ? asString : (text) => conversion(text, modifier, decimals)
 }
 
+/** Names what a reader must know to understand a value. Two types with the same form give a value the same JSON. */
+export function formOf({ name, modifier, element }: ColumnType, decimals: string): string {
+  if (element !== undefined) return `a list of ${formOf(element, decimals)}`
+  if (/^(int[248]|oid)$/.test(name)) return 'integers'
+  if (name === 'time' || name === 'timestamp') return `${name} in ${unitUs(modifier) === 1 ? 'micro' : 'milli'}seconds`
+  if (name === 'timestamptz') return `timestamptz with ${modifier < 0 ? 6 : modifier} decimals`
+  if (name === 'bit' || name === 'varbit') return modifier === 1 ? 'bool' : 'bits'
+  if (name !== 'numeric' && name !== 'money') return conversions.has(name) ? name : 'text'
+  if (decimals !== 'precise') return `decimals as ${decimals}`
+  return name === 'numeric' && modifier < 0
+    ? 'decimals with their scale'
+    : `units of 1e${-scaleOf(name === 'money' ? twoDecimals : modifier)}`
+}
+
 /** The mark for a large value that an update left unchanged, and that PostgreSQL therefore didn't send. */
 export function unavailableJson({ name, element }: ColumnType): string {
   if (element?.name === 'int4' || element?.name === 'int8') return `[${Buffer.from(unavailable).join()}]`
   if (element !== undefined) return `[${unavailableJson(element)}]`
   return name === 'bytea' ? bytesJson(Buffer.from(unavailable)) : asString(unavailable)
+}
+
+const unavailableForms = ['text', 'bytea', 'int4'].map((name) =>
+  unavailableJson({ name: '', modifier: -1, element: { name, modifier: -1 } }).slice(1, -1),
+)
+
+/** Whether a row's JSON may have such a mark. */
+export function hasUnavailable(json: string): boolean {
+  return unavailableForms.some((form) => json.includes(form))
+}
+
+export function isUnavailable(value: string | undefined): boolean {
+  return unavailableForms.some((form) => value === form || value === `[${form}]`)
+}
+
+/** The modifier is 4 more than a number whose lowest 11 bits are the scale, which may be negative. */
+function scaleOf(modifier: number): number {
+  return modifier < 0 ? 0 : ((modifier - 4) << 21) >> 21
 }
 
 function bytesJson(bytes: Buffer): string {
@@ -83,8 +125,7 @@ function decimalJson(text: string, modifier: number, decimals: string): string {
   const [whole, digits = ''] = text.split('.')
   // Without a declared scale, equal numbers must still give equal keys.
   const fraction = modifier >= 0 ? digits : digits.replace(/(?<!0)0+$/, '')
-  // The modifier is 4 more than a number whose lowest 11 bits are the scale, which may be negative.
-  const scale = modifier < 0 ? 0 : ((modifier - 4) << 21) >> 21
+  const scale = scaleOf(modifier)
   const unscaled = BigInt(scale < 0 ? text.slice(0, scale) : whole + fraction)
   // The shortest two's complement, as Java's BigInteger writes it.
   const sizeBytes = ((unscaled < 0n ? ~unscaled : unscaled).toString(2).length >> 3) + 1

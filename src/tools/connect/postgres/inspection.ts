@@ -1,0 +1,116 @@
+/**
+ * Reads the wanted tables and their shapes at one moment, refuses new ones that can't be followed, and publishes the
+ * others.
+ * Runs on: main. Touches: the database's catalog, the publication.
+ */
+import { failure, type Task } from '../connector.js'
+import type { Database } from './database.js'
+import { type Flaw, flawsOf } from './flaws.js'
+import type { FollowedTable } from './position.js'
+import { adjustPublication, type Candidate, publishAll, publishGenerated } from './publication.js'
+import { readPublication, readShapes, type Shape } from './shape.js'
+import { findWanted, type Wanted } from './wanted-tables.js'
+
+export interface Inspected extends Wanted {
+  /** Undefined if the table was dropped. */
+  readonly shape: Shape | undefined
+  readonly flaws: readonly Flaw[]
+  /** The configuration has only just named it, or its parent. */
+  readonly isNew: boolean
+  /** Why PostgreSQL didn't add it to the publication, or remove it. */
+  refusal?: string | undefined
+}
+
+export interface Inspection {
+  readonly tables: readonly Inspected[]
+  /** The publication was altered on purpose, so its stamp says nothing. */
+  readonly isAltered: boolean
+}
+
+/** Leaves a transaction open that has the shapes' snapshot. */
+async function read(database: Database, task: Task, followed: readonly FollowedTable[]): Promise<Inspected[]> {
+  await database.query('BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY')
+  const wanted = await findWanted(database, task, followed)
+  const ids = wanted.map(({ facts }) => facts.id)
+  const shapes = await readShapes(database, task, ids)
+  const newIds = new Set(wanted.flatMap((one) => (one.known || one.replaced || one.facts.parentId ? [] : one.facts.id)))
+  return wanted.map((one) => {
+    const { id, parentId = id } = one.facts
+    const shape = shapes.get(id)
+    const flaws = shape === undefined ? [] : flawsOf(one.facts, shape, shapes.get(parentId))
+    return { ...one, shape, flaws, isNew: newIds.has(parentId) }
+  })
+}
+
+function candidatesOf(tables: readonly Inspected[]): Candidate[] {
+  const recopied = new Set(tables.flatMap(({ known }) => (known?.recopy && !known.recopy.partitions ? known.id : [])))
+  return tables.flatMap(({ facts, known, shape, flaws }) => {
+    const isDue = known === undefined || known.copy !== undefined || recopied.has(facts.parentId ?? facts.id)
+    // The gap of an outbox is all that can be done for its lost events.
+    return shape === undefined ? [] : { shape, flaws, isDue: isDue || facts.isOutbox === true }
+  })
+}
+
+/** Leaves a transaction open that has the shapes' snapshot. */
+export async function inspect(database: Database, task: Task, followed: readonly FollowedTable[]): Promise<Inspection> {
+  let tables = await read(database, task, followed)
+  /** Runs `change` outside of the snapshot, and reads again. */
+  const after = async <Result>(change: () => Promise<Result>): Promise<Result> => {
+    await database.query('COMMIT')
+    const result = await change()
+    tables = await read(database, task, followed)
+    return result
+  }
+  const shapes = (): Shape[] => tables.flatMap(({ shape }) => shape ?? [])
+  const isBreaking = (): boolean => tables.some(({ flaws }) => flaws.some(({ effect }) => effect === 'breaks'))
+  const isAltered = isBreaking() && (await after(() => publishGenerated(database, task, shapes())))
+  const added = tables.filter(({ isNew }) => isNew)
+  refuseFlawed(added)
+  const publication = await readPublication(database, task)
+  const unlisted = added.flatMap(({ shape }) => (shape?.published === null && !shape.isListed ? shape : []))
+  if (unlisted.length > 0 || publication.stamp === null) {
+    refuseHidden(added, unlisted)
+    await after(() => publishAll(database, publication, unlisted))
+  }
+  refuseHidden(tables.filter(({ isNew }) => isNew))
+  if (isBreaking() || shapes().some(({ published }) => published === null)) {
+    const outcomes = await after(() => adjustPublication(database, task, candidatesOf(tables)))
+    for (const table of tables) table.refusal = outcomes.get(table.facts.id)
+  }
+  return { tables, isAltered }
+}
+
+/** Keeps the application's statements working while the connector doesn't run. Its next start finds the gap. */
+export async function protect(database: Database, task: Task, followed: readonly FollowedTable[]): Promise<void> {
+  const ids = followed.map(({ id }) => id)
+  const shapes = await readShapes(database, task, ids)
+  if (await publishGenerated(database, task, [...shapes.values()])) return protect(database, task, followed)
+  const candidates = followed.flatMap((table) => {
+    const shape = shapes.get(table.id)
+    return shape === undefined ? [] : { shape, flaws: flawsOf(table, shape, undefined), isDue: false }
+  })
+  await adjustPublication(database, task, candidates)
+}
+
+function refuseFlawed(tables: readonly Inspected[]): void {
+  const flaws = tables.flatMap((table) => table.flaws)
+  const [first, ...others] = flaws
+  if (first === undefined) return
+  const more = others.slice(0, 5).map(({ reason, fix }) => ` Also, ${reason}. ${fix}`)
+  const rest = others.length > more.length ? ` There are ${others.length - more.length} more such problems.` : ''
+  throw failure(first.reason, `${first.fix}${more.join('')}${rest} Then restart the connector.`)
+}
+
+/** `unlisted` are about to be added. A partition is hidden behind its parent, or the parent behind its partitions. */
+function refuseHidden(tables: readonly Inspected[], unlisted: readonly Shape[] = []): void {
+  const partitions = new Set(tables.flatMap(({ shape }) => shape?.partitions.map(({ id }) => id) ?? []))
+  for (const { shape } of tables) {
+    if (shape === undefined || shape.published !== null) continue
+    const { name, isViaRoot } = shape.publication
+    if (unlisted.includes(shape) && !partitions.has(shape.id) && (shape.kind !== 'p' || isViaRoot)) continue
+    throw failure(
+      `the publication ${name} reports ${shape.sqlName} under another name`,
+      `Name a partitioned table without its partitions, and run ALTER PUBLICATION ${name} SET (publish_via_partition_root).`,
+    )
+  }
+}

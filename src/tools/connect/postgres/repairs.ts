@@ -1,0 +1,70 @@
+/**
+ * Asks a connector to copy tables again or to accept their gaps, and waits until it has.
+ * Runs on: main. Touches: the store.
+ */
+import { setTimeout as delay } from 'node:timers/promises'
+import { nearestOf } from '#core/base/errors/nearest.js'
+import { failure, type Gap, type Repair } from '../connector.js'
+import type { Manager } from '../manager.js'
+import { gapsOf } from './ledger.js'
+import type { FollowedTable, Position } from './position.js'
+
+const pollMs = 100
+
+/** The followed tables with these names, or all of them. */
+export async function chosenTables(manager: Manager, name: string, given: readonly string[]): Promise<FollowedTable[]> {
+  if ((await manager.get(name)).config['connector.class'] !== 'postgres')
+    throw failure(`connector ${name} follows no tables`, 'Name a connector of the class postgres.')
+  const { store } = manager.context
+  const position = await store.position<Position>(name)
+  if (position === undefined) {
+    await store.requireRunning(name)
+    throw failure(`connector ${name} hasn't reached its database yet`, "Check its worker's log, and try again.")
+  }
+  const roots = position.tables.filter(({ parentId }) => parentId === undefined)
+  if (given.length === 0) return roots
+  return given.map((text) => {
+    const table =
+      roots.find(({ sqlName }) => sqlName === text) ?? roots.find((one) => one.given === text || one.name === text)
+    if (table !== undefined) return table
+    const names = roots.map(({ sqlName }) => sqlName)
+    const nearest = nearestOf(text.includes('.') ? text : `public.${text}`, names)
+    const remedy = nearest ? `Did you mean ${nearest}?` : `It follows ${names.slice(0, 10).join(', ') || 'none'}.`
+    throw failure(`connector ${name} doesn't follow ${text}`, remedy)
+  })
+}
+
+/** Resolves to the gaps that those tables still have. `onWait` gets what the connector is doing. */
+export async function repair(
+  manager: Manager,
+  name: string,
+  wish: Omit<Repair, 'number'>,
+  onWait: (text: string) => void,
+): Promise<Gap[]> {
+  const { store } = manager.context
+  const chosen = await chosenTables(manager, name, wish.tables)
+  const outbox = chosen.find(({ isOutbox }) => isOutbox)
+  if (wish.action === 'recopy' && wish.tables.length > 0 && outbox !== undefined)
+    throw failure(`${outbox.sqlName} is an outbox, whose events can't be copied`, 'Use streambus connect accept.')
+  if (wish.hasNewSlot && wish.tables.length > 0)
+    throw failure('a new slot leaves a gap in every table', 'Name no table with --new-slot.')
+  const tables = wish.tables.length === 0 ? [] : chosen.map(({ sqlName }) => sqlName)
+  const isChosen = (table: string | undefined): boolean => tables.length === 0 || tables.includes(table ?? '')
+  // The request restarts a connector that has failed.
+  if ((await store.status(name))?.state !== 'FAILED') await store.requireRunning(name)
+  const begun = (await store.position<Position>(name))?.repair ?? 0
+  const number = await manager.askForRepair(name, { ...wish, tables }, begun)
+  for (; ; await delay(pollMs)) {
+    const position = await store.position<Position>(name)
+    const status = await store.status(name)
+    // A table that was dropped waits for its return, and its gap says so.
+    const isCopying = ({ sqlName, recopy, isDropped }: FollowedTable): boolean =>
+      wish.action === 'recopy' && recopy !== undefined && !isDropped && isChosen(sqlName)
+    if (position !== undefined && (position.repair ?? 0) >= number && !position.tables.some(isCopying))
+      return gapsOf(position).filter(({ table }) => isChosen(table))
+    await store.requireRunning(name)
+    onWait(
+      status?.progress ?? (status?.state === 'RESTARTING' ? status.trace : undefined) ?? 'waiting for the connector',
+    )
+  }
+}

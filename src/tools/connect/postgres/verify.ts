@@ -1,0 +1,136 @@
+/**
+ * Compares a table with its topic while both change, and writes nothing.
+ * Runs on: main. Touches: that table and topic, a temporary slot.
+ *
+ * The table is read at one snapshot. Once the connector has passed that, the topic is replayed without the transactions
+ * that the snapshot didn't see.
+ */
+import { setTimeout as delay } from 'node:timers/promises'
+import { failure, type Task } from '../connector.js'
+import { Comparison, type Difference } from './comparison.js'
+import { select, withDatabase } from './database.js'
+import { lsnOf } from './pgoutput.js'
+import { familyOf, type FollowedTable, type Position } from './position.js'
+import { readShapes } from './shape.js'
+import { primaryOf } from './slot.js'
+import { beginSnapshot } from './table-rows.js'
+
+export interface Verdict {
+  readonly table: string
+  readonly topic: string
+  readonly rows: number
+  /** Rows that the topic lacks, rows that only the topic has, and rows with other values. */
+  missing: number
+  extra: number
+  changed: number
+  /** Rows that are too large for any record. */
+  readonly oversized: number
+  /** Records that no connector has written. */
+  readonly foreign: number
+  /** The topic has deleted its oldest records, which may explain missing rows. */
+  readonly isTrimmed: boolean
+}
+
+export interface VerifyListener {
+  onStep(step: () => Comparison['progress'] | string): void
+  onDifference(kind: 'missing' | 'extra' | 'changed', difference: Difference): void
+}
+
+const pollMs = 100
+
+export async function verifyTable(task: Task, sqlName: string, listener: VerifyListener): Promise<Verdict> {
+  for (let attempt = 1; ; attempt++) {
+    listener.onStep(() => 'waiting for its copy to finish')
+    const position = await untilPosition(task, sqlName, (family) => !family.some(({ copy, recopy }) => copy ?? recopy))
+    const verdict = await compare(task, position, familyIn(position, sqlName), listener).catch((error: unknown) => {
+      if (attempt >= 3 || !(error instanceof Error) || error.constructor !== Error || task.signal.aborted) throw error
+    })
+    if (verdict !== undefined) return verdict
+  }
+}
+
+function familyIn(position: Position, sqlName: string): FollowedTable[] {
+  const root = position.tables.find((table) => table.sqlName === sqlName && table.parentId === undefined)
+  if (root?.topic !== undefined) return familyOf(position, root)
+  throw failure(
+    `${sqlName} isn't followed by a worker of this release`,
+    'Upgrade the workers, and resume the connector.',
+  )
+}
+
+async function untilPosition(
+  { store, name, signal }: Task,
+  sqlName: string,
+  condition: (family: FollowedTable[], position: Position) => boolean,
+): Promise<Position> {
+  for (; ; await delay(pollMs, undefined, { signal })) {
+    const position = await store.position<Position>(name)
+    if (position !== undefined && condition(familyIn(position, sqlName), position)) return position
+    await store.requireRunning(name)
+  }
+}
+
+async function compare(
+  task: Task,
+  stored: Position,
+  family: FollowedTable[],
+  listener: VerifyListener,
+): Promise<Verdict> {
+  const { sqlName, topic } = family[0]!
+  const { partitions } = await task.store.client.admin().describeTopic(topic)
+  let comparison: Comparison | undefined
+  try {
+    listener.onStep(() => comparison?.progress ?? 'waiting for open transactions')
+    const [lsn, isVisible] = await withDatabase(task, async (database) => {
+      const { source } = await primaryOf(database)
+      if (source !== stored.source)
+        throw failure(
+          `the connector has read ${stored.source}, but this is ${source}`,
+          "Use the worker's database.url.",
+        )
+      const lsn = await beginSnapshot(database, task)
+      const ids = family.map(({ id }) => id)
+      const shapes = await readShapes(database, task, ids)
+      if (!shapes.has(ids[0]!)) throw new Error(`there is no table ${sqlName}, or it was replaced just now`)
+      const [seen] = await select<{ text: string }>(database, 'SELECT pg_current_snapshot()::text AS text')
+      const members = family.flatMap((table) => (shapes.has(table.id) ? { table, shape: shapes.get(table.id)! } : []))
+      comparison = new Comparison(task, members)
+      await comparison.readTables(database)
+      return [lsn, visibilityOf(seen!.text)] as const
+    })
+    listener.onStep(() => 'waiting for the connector to catch up')
+    await untilPosition(task, sqlName, (now, position) =>
+      now.every(({ behind = position, copy }) => copy !== undefined || lsnOf(behind.lsn) >= lsnOf(lsn)),
+    )
+    listener.onStep(() => comparison!.progress)
+    await comparison!.readTopic({
+      counts({ partition, offset }, transactionId) {
+        // The ids of old transactions may have wrapped around.
+        if (offset < (partitions[partition]?.highWatermark ?? 0)) return true
+        if (transactionId === null) throw new Error(`${sqlName} was copied during the comparison`)
+        return isVisible(transactionId)
+      },
+    })
+    const { rowCount: rows, oversizedCount, foreignCount } = comparison!
+    const isTrimmed = partitions.some(({ logStartOffset }) => logStartOffset > 0)
+    const counts = { missing: 0, extra: 0, changed: 0, oversized: oversizedCount, foreign: foreignCount }
+    for await (const difference of comparison!.differences()) {
+      if (difference.isMinor) continue
+      const kind = difference.inTopic === undefined ? 'missing' : difference.inTable === undefined ? 'extra' : 'changed'
+      counts[kind]++
+      listener.onDifference(kind, difference)
+    }
+    return { table: sqlName, topic, rows, ...counts, isTrimmed }
+  } finally {
+    await comparison?.close()
+  }
+}
+
+/** The text has the lowest running id, the first id that hadn't ended, and those that ran. The stream's ids have 32 bits. */
+function visibilityOf(snapshot: string): (transactionId: number) => boolean {
+  const short = (text: string): number => Number(BigInt.asUintN(32, BigInt(text)))
+  const [, end = '', list = ''] = snapshot.split(':')
+  const running = new Set(list === '' ? [] : list.split(',').map(short))
+  const first = short(end)
+  return (id) => ((id - first) | 0) < 0 && !running.has(id)
+}
