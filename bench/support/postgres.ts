@@ -75,7 +75,11 @@ export class Postgres {
     const older = dirname(programOf('initdb', this.given.major))
     const port = `${await freePort()}`
     const args = ['-b', older, '-d', this.folder, '-D', newer.folder, '-U', 'postgres', '-p', port, '-P', port, '-N']
-    await runTool(programOf('pg_upgrade', major), [...args, '-O', '--wal_level=logical'], newer.options)
+    await runTool(
+      programOf('pg_upgrade', major),
+      [...args, '-o', '--wal_level=logical', '-O', '--wal_level=logical'],
+      newer.options,
+    )
     return newer
   }
 

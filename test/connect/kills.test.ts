@@ -19,6 +19,7 @@ describe('the PostgreSQL connector under kill -9', () => {
   let events: ConsumedRecord[]
   let count = 0
   let name: string
+  let settings: object
 
   before(async () => {
     postgres = await Postgres.create()
@@ -26,6 +27,7 @@ describe('the PostgreSQL connector under kill -9', () => {
   })
   beforeEach(async () => {
     name = `db${count++}`
+    settings = {}
     await postgres.query(`CREATE DATABASE ${name}`)
     await sql(`CREATE TABLE items (id serial PRIMARY KEY, version int DEFAULT 0);
       CREATE TABLE outbox (id serial PRIMARY KEY, aggregatetype text, aggregateid text, payload text); ${insert(10)}`)
@@ -47,13 +49,15 @@ describe('the PostgreSQL connector under kill -9', () => {
     ])
   const progress = () => untilCount(worker, changes, changes.length + 300)
 
-  function start(): TestWorker {
+  function start(more = settings): TestWorker {
+    settings = more
     const config = {
       'connector.class': 'postgres',
       'database.url': postgres.url(name),
       tables: 'items',
       'outbox.table': 'outbox',
       'outbox.topic.prefix': name,
+      ...settings,
     }
     return new TestWorker(brokers.cluster.servers.join(), { [name]: config }, ['--group', name])
   }
@@ -128,17 +132,11 @@ describe('the PostgreSQL connector under kill -9', () => {
       expect(await frozen.stop(), frozen.report).to.equal(0)
     }))
 
-  it('is exact when its worker, PostgreSQL and a broker are killed during the snapshot', async () => {
-    const written = async () =>
-      (await brokers.client.admin().describeTopic(`${name}.public.items`)).partitions[0]!.highWatermark
-    const untilCopying = async () => {
-      const before = await written()
-      await worker.until('it copies', async () => (await written()) > before + 10_000)
-      expect(changes.length, 'visible rows').to.equal(0)
-    }
+  it('continues a snapshot, and is exact, when its worker, PostgreSQL and a broker are killed during it', async () => {
+    const untilCopying = () => untilCount(worker, changes, changes.length + 1)
     // The rows must not fit into the socket's buffers, or the copy would outlive the database.
     await sql(`ALTER TABLE items ADD filler text DEFAULT repeat('x', 200); ${insert(300_000)}`)
-    await (worker = start()).logs('running')
+    await (worker = start({ 'snapshot.part.rows': '10000' })).logs('running')
     await underLoad(write, async () => {
       await untilCopying()
       await replaceWorker()
@@ -151,6 +149,7 @@ describe('the PostgreSQL connector under kill -9', () => {
       await worker.logs('following')
       await brokers.cluster.brokers[1]!.start()
     })
+    expect(worker.stderr.split('continuing after the key')).to.have.length.above(2)
     await expectExact()
   })
 

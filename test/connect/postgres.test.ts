@@ -60,7 +60,7 @@ describe('the PostgreSQL connector', () => {
   async function expectRows(records: ConsumedRecord[], ...expected: string[]): Promise<void> {
     await untilCount(worker, records, expected.length)
     expect(
-      records.map((record) => `${record.json().op} ${Object.values(record.json().after ?? {}).join()}`),
+      records.map((one) => (one.value ? `${one.json().op} ${Object.values(one.json().after ?? {}).join()}` : 'none')),
     ).to.deep.equal(expected)
   }
 
@@ -158,7 +158,7 @@ describe('the PostgreSQL connector', () => {
   for (const [trace, damage] of Object.entries({
     'is gone': "SELECT pg_drop_replication_slot('OWN')",
     'past the stored position': "SELECT pg_replication_slot_advance('OWN', pg_current_wal_lsn())",
-    'has left the publication': 'ALTER PUBLICATION OWN DROP TABLE items',
+    'publication own_db': 'DROP PUBLICATION OWN',
   })) {
     it(`fails with "${trace}" instead of skipping changes, and starts over without its offsets`, async () => {
       await start().logs('following')
@@ -208,7 +208,7 @@ describe('the PostgreSQL connector', () => {
   it('refuses a table without a replica identity, whose updates keep working', async () => {
     await sql('CREATE TABLE keyless AS SELECT 1 AS n')
     expect(await start({ tables: 'keyless' }).reaches(name, 'FAILED')).to.contain(
-      'ALTER TABLE keyless REPLICA IDENTITY',
+      'ALTER TABLE public.keyless REPLICA IDENTITY',
     )
     await sql('UPDATE keyless SET n = 2')
     expect(await slot()).to.equal(undefined)
@@ -234,8 +234,10 @@ describe('the PostgreSQL connector', () => {
     await worker.logs('following', 2)
     await sql('INSERT INTO parts VALUES (2)')
     await expectRows(parts, 'r 1', 'c 2')
-    await sql('DROP TABLE parts; CREATE TABLE parts (id int PRIMARY KEY); INSERT INTO parts VALUES (3)')
-    await expectRows(parts, 'r 1', 'c 2', 'r 3')
+    await sql('DROP TABLE parts; CREATE TABLE parts (id int PRIMARY KEY); INSERT INTO parts VALUES (3), (2)')
+    await untilCount(worker, parts, 5)
+    const corrections = parts.slice(2).map((record) => `${record.keyText()} ${record.value && record.json().op}`)
+    expect(corrections).to.have.members(['{"id":1} d', '{"id":1} null', '{"id":3} r'])
     await expectRows(items, 'r 1,a', 'c 2,b')
   })
 
@@ -319,9 +321,13 @@ describe('the PostgreSQL connector', () => {
     expect(await sql('SELECT pubname FROM pg_publication')).to.deep.equal([{ pubname: 'few' }])
   })
 
-  it('writes to at most 1,000 topics', async () => {
+  it('writes events to at most 1,000 topics, and the rest to one more', async () => {
     await start({ 'outbox.messages': 'out' }).logs('following')
     await sql("SELECT pg_logical_emit_message(true, 'out:' || n, '') FROM generate_series(1, 1001) n")
-    await worker.logs(`failed: ${name}.1001 would exceed`)
+    await worker.logs(`${name}.1001 would exceed 1000 topics`)
+    const rest = await follow('unknown')
+    await untilCount(worker, rest, 1)
+    const topics = await broker.client.admin().listTopics()
+    expect(topics.filter((topic) => /^\d+$/.test(topic.name.replace(`${name}.`, '')))).to.have.length(1000)
   })
 })

@@ -50,6 +50,24 @@ describe('the webhook connector', () => {
     expect(worker.stderr).to.contain('can see the secret').and.not.contain(secret)
   })
 
+  it("passes on a record's headers and a binary key, and counts the headers that don't fit", async () => {
+    const given = [
+      ['Type', 'a,b'],
+      ['type', 'é'],
+      ['x\r\nauthorization', null],
+      ['long', 'x'.repeat(5000)],
+    ] as const
+    await broker.client.producer().send({ topic, key: Buffer.of(0xff, 0x41), value: '{}', headers: given })
+    start()
+    await accepted(1)
+    expect(endpoint.requests[0].headers).to.include({
+      'streambus-key': '%FFA',
+      'streambus-header-type': 'a%2Cb,%C3%A9',
+      'streambus-header-x%0d%0aauthorization': '',
+      'streambus-headers-omitted': '1',
+    })
+  })
+
   it('moves a refused record to the dead letters after its attempts', async () => {
     const dead = await followNew(broker.client, `${topic}.dead`)
     endpoint.answer = (body) => [body === 'bad' ? 422 : 200]

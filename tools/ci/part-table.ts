@@ -240,7 +240,25 @@ export const parts: readonly Part[] = [
     'src/cli/commands/schema.ts',
   ]),
   ecosystemPart('flow', ['src/client/flow/', 'src/client/schemas/', 'src/client/transactions/', 'examples/orders/']),
-  ecosystemPart('connect', ['src/tools/connect/', 'bench/support/postgres.ts', 'docs/using/connect.md']),
+  {
+    name: 'connect',
+    job: 'ecosystem',
+    when: 'occasional',
+    paths: [
+      'test/connect/',
+      'test/chaos/postgres.ts',
+      'src/tools/connect/',
+      'bench/support/postgres.ts',
+      'docs/using/connect.md',
+    ],
+    steps: {
+      busy: [
+        'tools/ci/install-postgres.sh 14 17 18 && npm run test:connect',
+        'tools/ci/install-postgres.sh 14 && npm run chaos -- postgres --version 14',
+        'tools/ci/install-postgres.sh 18 && npm run chaos -- postgres --version 18',
+      ],
+    },
+  },
   ecosystemPart('engines', [
     'src/tools/connect/postgres/',
     'workers/kafka/transactions/',

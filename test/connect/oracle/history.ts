@@ -6,6 +6,7 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import pg from 'pg'
 import type { Manager } from '#src/tools/connect/manager.js'
+import type { Position } from '#src/tools/connect/postgres/position.js'
 import { repair } from '#src/tools/connect/postgres/repairs.js'
 import { verifyTable } from '#src/tools/connect/postgres/verify.js'
 import type { Postgres } from '../../../bench/support/postgres.js'
@@ -74,20 +75,19 @@ export class History {
     const { random, name } = this
     const { manager } = this.stage
     await this.configure()
+    await this.interruptCopies()
     let harmCount = this.isCalm ? 0 : random.between(1, 3)
     for (let step = 0; step < stepCount; step++) {
-      await delay(random.pick([0, 20, 60, 200, 400]))
+      await delay(random.pick([0, 20, 60, 200, 600]))
       const [table, roll] = [random.pick(this.tables), random.below(100)]
-      if (roll < 60) await this.run(table.write())
-      else if (roll < 68) await this.run(table.harmlessDdl())
-      else if (roll < 76 && harmCount-- > 0) await this.run(table.harmfulDdl(this.publication))
-      else if (roll < 76) await this.run(table.write())
-      else if (roll < 84) await this.command('restart', () => manager.restart(name))
-      else if (roll < 87) await this.command('pause', () => manager.setTarget(name, random.pick(['PAUSED', 'STOPPED'])))
+      if (roll < 10) await this.run(table.harmlessDdl())
+      else if (roll < 18 && harmCount-- > 0) await this.run(table.harmfulDdl(this.publication))
+      else if (roll < 80) await this.run(table.write())
+      else if (roll < 82) await this.command('restart', () => manager.restart(name))
+      else if (roll < 85) await this.command('pause', () => manager.setTarget(name, random.pick(['PAUSED', 'STOPPED'])))
       else if (roll < 96) await this.command('resume', () => manager.setTarget(name, 'RUNNING'))
-      else if (roll < 98) await this.command(`recopy ${table.name}`, () => this.askForRecopy(table))
+      else if (roll < 97) await this.command(`recopy ${table.name}`, () => this.askForRecopy(table))
       else await this.followAll()
-      if (step % 10 === 0) await this.followRefusal()
     }
     await this.followAll()
     await manager.setTarget(name, 'RUNNING')
@@ -183,6 +183,24 @@ export class History {
     if (this.followedCount === this.tables.length) return
     this.followedCount = this.tables.length
     await this.command('follow all tables', () => this.configure())
+    await this.stage.manager.setTarget(this.name, 'RUNNING')
+    await this.interruptCopies()
+  }
+
+  /** Writes until the first copies are done, and restarts the connector in the middle of some. */
+  private async interruptCopies(): Promise<void> {
+    const { manager, patienceMs } = this.stage
+    let restartCount = this.random.below(3)
+    for (const endMs = performance.now() + patienceMs; performance.now() < endMs; await delay(100)) {
+      const trouble = await this.followRefusal()
+      const { tables = [] } = (await manager.context.store.position<Position>(this.name)) ?? {}
+      const copied = tables.find(({ copy, gaps }) => copy && !gaps)
+      if (trouble !== undefined) continue
+      if (copied === undefined) return
+      const table = this.tables.find(({ name }) => copied.name.startsWith(name)) ?? this.tables[0]
+      await this.run(this.random.chance(0.03) ? table.harmlessDdl() : table.write())
+      if (copied.copy.isBegun && restartCount-- > 0) await this.command('restart', () => manager.restart(this.name))
+    }
   }
 
   private async askForRecopy({ name }: TableModel): Promise<void> {
@@ -220,7 +238,7 @@ export class History {
 
   private async fix(text: string): Promise<void> {
     const table = /(?:to|TABLE|of|table) (public\.\w+)/.exec(text)?.[1]
-    const printed = /[Rr]un (ALTER .*?)\.( |$)/.exec(text)?.[1]
+    const printed = /[Rr]un ((?:ALTER|VACUUM) .*?)(\.( |$)|, which)/.exec(text)?.[1]
     const index = `fix${this.log.length}`
     const away = /no table (\w+): it is called (\S+)/.exec(text)
     let sql = printed

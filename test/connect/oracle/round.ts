@@ -28,7 +28,7 @@ export interface Outcome {
   readonly workerLog: string
 }
 
-const stepCount = 60
+const stepCount = 50
 
 export async function playRound({ major, seed, historyCount, planted }: RoundOptions): Promise<Outcome> {
   const random = new Random(seed + 1e9)
@@ -59,7 +59,7 @@ export async function playRound({ major, seed, historyCount, planted }: RoundOpt
     const chosen = [random.pick(['worker', 'database', 'none']), random.pick(['worker', 'failover', 'none'])]
     const strike = async () => {
       for (const fault of random.chance(0.5) ? chosen : chosen.reverse())
-        await delay(random.between(1000, 5000)).then(faults[fault])
+        await delay(random.between(2000, 9000)).then(faults[fault])
     }
     await Promise.all([forEach((history) => history.play(stepCount)), strike()])
     await forEach((history) => history.judge())

@@ -55,6 +55,7 @@ class ChangeStream {
   private storedAtMs = 0
   private silenceMs = 0
   private isOvertaken = false
+  private readonly startLsn: bigint
 
   constructor(task: Task, ledger: Ledger, database: Database, replication: Database) {
     this.task = task
@@ -62,7 +63,7 @@ class ChangeStream {
     this.replication = replication
     this.router = new ChangeRouter(task, ledger, database)
     const start = ledger.wanted()
-    this.lsn = this.storedLsn = lsnOf(start.lsn)
+    this.lsn = this.storedLsn = this.startLsn = lsnOf(start.lsn)
     this.changes = start.changes
     // Both names have only letters, digits and "_". Messages are always asked for, because they count as changes.
     const options = `proto_version '1', publication_names '"${publicationOf(task)}"', messages 'true'`
@@ -73,7 +74,7 @@ class ChangeStream {
     })
   }
 
-  /** Resolves when a table waits for changes that this stream has passed. */
+  /** Resolves when a table waits for changes that this stream has passed, or needs a new sender. */
   async run(): Promise<void> {
     const timer = setInterval(() => this.confirm(), confirmMs)
     // The answer to this is a first message, even if the database is idle.
@@ -107,7 +108,9 @@ class ChangeStream {
   /** Resolves to whether the position must be stored. */
   private async fill(tx: Transaction): Promise<boolean> {
     const { ledger, router } = this
-    this.isOvertaken = isBefore(ledger.wanted(), { lsn: lsnText(this.lsn), changes: this.changes })
+    const renewalLsn = ledger.renewalAfter(this.startLsn)
+    const isStale = (): boolean => renewalLsn !== undefined && this.lsn >= renewalLsn
+    this.isOvertaken = isStale() || isBefore(ledger.wanted(), { lsn: lsnText(this.lsn), changes: this.changes })
     if (this.isOvertaken) return false
     const startedMs = performance.now()
     router.refresh()
@@ -117,6 +120,7 @@ class ChangeStream {
       const seenBefore = this.seenChanges
       const wait = message === undefined ? this.untilMessage() : this.apply(tx, message)
       if (wait !== undefined) await wait
+      if ((this.isOvertaken = isStale())) break
       if (this.seenChanges > seenBefore && this.seenChanges % maxPartChanges === 0) break
       if (this.begin !== undefined && wait === undefined) continue
       if (performance.now() - startedMs > (this.begin === undefined ? commitMs : maxPartMs)) break

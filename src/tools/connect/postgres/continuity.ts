@@ -66,7 +66,7 @@ export async function checkContinuity(
   if (publication.stamp === null) throw lossOf(task, `the publication ${publication.name} is gone`)
   if (isUpgraded) {
     // pg_upgrade refuses to run while a slot has unread changes, and it keeps the tables' ids.
-    const ids = stored.tables.map(({ id }) => id)
+    const ids = stored.tables.flatMap(({ id, isDropped }) => (isDropped ? [] : id))
     const found = await select(database, 'SELECT FROM pg_class WHERE oid = ANY ($1)', ids)
     if (found.length < ids.length || lsnOf(slot.lsn) < lsnOf(stored.lsn))
       throw lossOf(task, `the server has a new system identifier, and its slot ${name} doesn't continue the old one`)

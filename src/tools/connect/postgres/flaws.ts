@@ -25,7 +25,9 @@ export function flawsOf(table: Role, shape: Shape, parent: Shape | undefined): F
   return [
     ...leavesOf(shape).flatMap((leaf) => storageFlawOf(shape, leaf) ?? []),
     ...publicationFlawsOf(table, shape),
-    ...(table.isOutbox ? outboxFlawsOf(shape) : [keyFlawOf(shape, parent) ?? [], partitionFlawsOf(shape)].flat()),
+    ...(table.isOutbox
+      ? outboxFlawsOf(shape)
+      : [keyFlawOf(shape, parent) ?? [], partitionFlawsOf(shape), defaultFlawsOf(shape)].flat()),
   ]
 }
 
@@ -143,4 +145,16 @@ function partitionFlawsOf({ sqlName, kind, key, identity, partitions }: Shape): 
     const reason = `${sqlName} has REPLICA IDENTITY FULL, but its partition ${leaf.sqlName} doesn't, and so sends no old rows`
     return [{ reason, fix, effect: 'blurs' }]
   })
+}
+
+/** Version 14 reads a partition's old row as one of the root, which doesn't know the defaults of added columns. */
+function defaultFlawsOf({ key, partitions, publication }: Shape): Flaw[] {
+  if (publication.major > 14) return []
+  return partitions
+    .filter(({ identity, hasMissing }) => identity === 'f' && hasMissing)
+    .map(({ sqlName }) => ({
+      reason: `PostgreSQL 14 sends null for the default of a column that was added to ${sqlName}, in old rows`,
+      fix: `Run VACUUM FULL ${sqlName}, which locks it meanwhile.`,
+      effect: key.length === 0 ? 'loses' : 'blurs',
+    }))
 }

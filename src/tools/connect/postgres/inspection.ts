@@ -38,7 +38,7 @@ async function read(database: Database, task: Task, followed: readonly FollowedT
     const { id, parentId = id } = one.facts
     const shape = shapes.get(id)
     const flaws = shape === undefined ? [] : flawsOf(one.facts, shape, shapes.get(parentId))
-    return { ...one, shape, flaws, isNew: newIds.has(parentId) }
+    return { ...one, shape, flaws: flaws.concat(one.flaw ?? []), isNew: newIds.has(parentId) }
   })
 }
 
@@ -64,15 +64,17 @@ export async function inspect(database: Database, task: Task, followed: readonly
   const shapes = (): Shape[] => tables.flatMap(({ shape }) => shape ?? [])
   const isBreaking = (): boolean => tables.some(({ flaws }) => flaws.some(({ effect }) => effect === 'breaks'))
   const isAltered = isBreaking() && (await after(() => publishGenerated(database, task, shapes())))
-  const added = tables.filter(({ isNew }) => isNew)
-  refuseFlawed(added)
-  const publication = await readPublication(database, task)
-  const unlisted = added.flatMap(({ shape }) => (shape?.published === null && !shape.isListed ? shape : []))
-  if (unlisted.length > 0 || publication.stamp === null) {
-    refuseHidden(added, unlisted)
+  // A new table can get another child at any moment.
+  for (const tried = new Set<number>(); ; ) {
+    const added = tables.filter(({ isNew }) => isNew)
+    refuseFlawed(added)
+    refuseHidden(added, tried)
+    const publication = await readPublication(database, task)
+    const unlisted = added.flatMap(({ shape }) => (shape?.published === null ? shape : []))
+    if (unlisted.length === 0 && publication.stamp !== null) break
+    for (const { id } of unlisted) tried.add(id)
     await after(() => publishAll(database, publication, unlisted))
   }
-  refuseHidden(tables.filter(({ isNew }) => isNew))
   if (isBreaking() || shapes().some(({ published }) => published === null)) {
     const outcomes = await after(() => adjustPublication(database, task, candidatesOf(tables)))
     for (const table of tables) table.refusal = outcomes.get(table.facts.id)
@@ -101,13 +103,15 @@ function refuseFlawed(tables: readonly Inspected[]): void {
   throw failure(first.reason, `${first.fix}${more.join('')}${rest} Then restart the connector.`)
 }
 
-/** `unlisted` are about to be added. A partition is hidden behind its parent, or the parent behind its partitions. */
-function refuseHidden(tables: readonly Inspected[], unlisted: readonly Shape[] = []): void {
+/** A partition is hidden behind its parent, or the parent behind its partitions. `tried` have been added already. */
+function refuseHidden(tables: readonly Inspected[], tried: ReadonlySet<number>): void {
   const partitions = new Set(tables.flatMap(({ shape }) => shape?.partitions.map(({ id }) => id) ?? []))
   for (const { shape } of tables) {
     if (shape === undefined || shape.published !== null) continue
     const { name, isViaRoot } = shape.publication
-    if (unlisted.includes(shape) && !partitions.has(shape.id) && (shape.kind !== 'p' || isViaRoot)) continue
+    const isHidden =
+      shape.isListed || tried.has(shape.id) || partitions.has(shape.id) || (shape.kind === 'p' && !isViaRoot)
+    if (!isHidden) continue
     throw failure(
       `the publication ${name} reports ${shape.sqlName} under another name`,
       `Name a partitioned table without its partitions, and run ALTER PUBLICATION ${name} SET (publish_via_partition_root).`,

@@ -4,6 +4,7 @@
  * Runs on: main. Touches: the connector's producer, its status.
  */
 import { randomUUID } from 'node:crypto'
+import { gunzipSync, gzipSync } from 'node:zlib'
 import type { Producer, Transaction } from '#src/client/index.js'
 import type { Gap, Task } from '../connector.js'
 import { lsnOf, lsnText } from './pgoutput.js'
@@ -43,8 +44,8 @@ export class Ledger {
   static async open(task: Task, producer: Producer, position: Position, server: Server): Promise<Ledger> {
     const ledger = new Ledger(task, producer, position, server)
     for (const { id } of position.tables) {
-      const shape = await task.store.position<Shape>(`${task.name}/${id}`)
-      if (shape !== undefined) ledger.shapes.set(id, shape)
+      const shape = await task.store.position<Shape | Packed>(`${task.name}/${id}`)
+      if (shape !== undefined) ledger.shapes.set(id, unpacked(shape))
     }
     return ledger
   }
@@ -58,7 +59,7 @@ export class Ledger {
       const isStored = await this.producer.transaction(async (tx) => {
         if ((await work(tx)) === false) return false
         for (const id of this.unstoredShapes)
-          tx.write(store.positionRecord(`${name}/${id}`, this.shapes.get(id) ?? null))
+          tx.write(store.positionRecord(`${name}/${id}`, packed(this.shapes.get(id))))
         this.unstoredShapes.clear()
         position.version = position.tables.some(({ copy, behind }) => copy ?? behind) ? 2 : 1
         tx.write(store.positionRecord(name, position))
@@ -187,6 +188,18 @@ export class Ledger {
     this.limits.delete(table)
   }
 
+  /**
+   * Where a stream that began at `startLsn` must begin again. A sender of version 14 never forgets whether a table that
+   * it has met was published, so it would miss the changes of one that has become a partition since.
+   */
+  renewalAfter(startLsn: bigint): bigint | undefined {
+    if (this.server.major > 14) return undefined
+    const partitioned = this.position.tables.filter(({ id }) => this.shapes.get(id)?.kind === 'p')
+    const snapshots = partitioned.flatMap(({ fromLsn, parts = [] }) => [fromLsn, ...parts.map(({ lsn }) => lsn)])
+    const later = snapshots.map(lsnOf).filter((lsn) => lsn > startLsn)
+    return later.sort((one, other) => Number(one - other))[0]
+  }
+
   /** The first change that anything waits for. */
   wanted(): Cursor {
     let low: Cursor = this.position
@@ -222,8 +235,23 @@ export class Ledger {
   }
 }
 
+/** A shape with thousands of partitions would exceed the size of a record. */
+interface Packed {
+  readonly version: 1
+  readonly gzip: string
+}
+
+function packed(shape: Shape | undefined): Shape | Packed | null {
+  if (shape === undefined || shape.partitions.length < 100) return shape ?? null
+  return { version: 1, gzip: gzipSync(JSON.stringify(shape)).toString('base64') }
+}
+
+function unpacked(stored: Shape | Packed): Shape {
+  return 'gzip' in stored ? JSON.parse(gunzipSync(Buffer.from(stored.gzip, 'base64')).toString()) : stored
+}
+
 export function gapsOf(position: Position | undefined): Gap[] {
-  return [...(position?.tables ?? []), ...(position === undefined ? [] : [position])].flatMap((owner) =>
+  const gaps = [...(position?.tables ?? []), ...(position === undefined ? [] : [position])].flatMap((owner): Gap[] =>
     (owner.gaps ?? []).map(({ reason, fix, isPassing }: TableGap) => ({
       table: 'sqlName' in owner ? owner.sqlName : undefined,
       reason,
@@ -231,4 +259,6 @@ export function gapsOf(position: Position | undefined): Gap[] {
       repair: isPassing ? undefined : 'sqlName' in owner && !owner.isOutbox ? 'recopy' : 'accept',
     })),
   )
+  // What must be done in the database comes before any copy.
+  return [...gaps.filter(({ fix }) => fix), ...gaps.filter(({ fix }) => !fix)]
 }

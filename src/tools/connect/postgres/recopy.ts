@@ -57,13 +57,14 @@ export async function recopy(task: Task, ledger: Ledger, root: FollowedTable): P
     await ledger.until(() => family.every(isReady))
     const output = new Output(task, ledger)
     await output.openTopic(root.topic)
-    await comparison!.readTopic({ sinceMs })
+    if (partitions === undefined || comparison!.rowCount > 0) await comparison!.readTopic({ sinceMs })
     const isWanted = ({ inTable, inTopic, isMinor }: Difference): boolean =>
       partitions === undefined || (inTable !== undefined && (!isMinor || inTopic!.length < inTable.length))
     const count = await send(ledger, output, { root, lsn, isWanted, differences: comparison!.differences() })
     await ledger.commit(() => {
       if (root.recopy?.id === request.id) root.recopy = undefined
       for (const table of family) ledger.release(table)
+      root.fromLsn = lsn
       if (partitions === undefined) finish(ledger, members, lsn)
       if (comparison!.oversizedCount > 0) output.skipOversized(root)
     })

@@ -27,6 +27,8 @@ export interface Storage {
   readonly identity: 'd' | 'i' | 'f' | 'n'
   readonly key: readonly string[]
   readonly generated: readonly string[]
+  /** See ShapeColumn. */
+  readonly hasMissing: boolean
   /** It differs after TRUNCATE, and after any rewrite. */
   readonly file: number
   /** The stamp of its way up to the followed table. */
@@ -88,7 +90,8 @@ type Row = Omit<Shape, 'columns'> & { readonly columns: readonly ColumnRow[] | n
 
 const storageSql = `c.oid::int8 AS id, c.relkind AS kind, c.relpersistence = 'p' AS "isLogged", c.relreplident AS identity,
   format('%s.%I', c.relnamespace::regnamespace, c.relname) AS "sqlName", ${keySql} AS key, c.relfilenode::int8 AS file,
-  ARRAY(SELECT attname::text FROM pg_attribute WHERE attrelid = c.oid AND attgenerated <> '' ORDER BY attnum) AS generated`
+  ARRAY(SELECT attname::text FROM pg_attribute WHERE attrelid = c.oid AND attgenerated <> '' ORDER BY attnum) AS generated,
+  EXISTS (SELECT FROM pg_attribute WHERE attrelid = c.oid AND atthasmissing AND NOT attisdropped) AS "hasMissing"`
 
 function shapesSql(major: number): string {
   const schemaSql = `(SELECT n.oid || '/' || d.xmin FROM pg_publication_namespace n, pg_depend d
@@ -100,7 +103,9 @@ function shapesSql(major: number): string {
   SELECT to_json(shape) AS row FROM (SELECT ${storageSql},
     coalesce((SELECT string_agg(xmin::text, '/' ORDER BY inhseqno) FROM pg_inherits WHERE inhrelid = c.oid), '') AS link,
     (SELECT json_agg(json_build_object('number', attnum, 'name', attname, 'typeId', atttypid::int8,
-       'modifier', atttypmod, 'generated', attgenerated, 'hasMissing', atthasmissing, 'stamp', xmin) ORDER BY attnum)
+       'modifier', atttypmod, 'generated', attgenerated, 'stamp', xmin, 'hasMissing', atthasmissing
+         OR c.relkind = 'p' AND attname = ANY (ARRAY(SELECT attname FROM tree JOIN pg_attribute ON attrelid = id
+           WHERE root = c.oid AND atthasmissing))) ORDER BY attnum)
      FROM pg_attribute WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped) AS columns,
     c.relnatts AS "columnCount",
     EXISTS (SELECT FROM pg_index WHERE indrelid = c.oid AND indisprimary AND NOT indimmediate) AS "hasDeferredKey",

@@ -10,6 +10,7 @@ import { attachedOf, type Drift, driftOf, formerNamesOf, hasRow, sightingDriftOf
 import type { Flaw } from './flaws.js'
 import { type Inspected, inspect } from './inspection.js'
 import type { Ledger } from './ledger.js'
+import { lsnOf } from './pgoutput.js'
 import type { FollowedTable, Sighting, TableGap } from './position.js'
 import type { Shape } from './shape.js'
 
@@ -17,7 +18,7 @@ interface Finding extends Inspected {
   readonly before: Shape | undefined
   readonly sightings: readonly Sighting[]
   drifts: readonly Drift[]
-  /** Attached partitions that have rows. */
+  /** Attached partitions that have rows. On version 14, all attached ones; see Ledger.renewalAfter. */
   readonly filled: number[]
 }
 
@@ -56,12 +57,15 @@ export async function survey(database: Database, task: Task, ledger: Ledger, isU
     const [before, sightings] = [known && baselines.get(known.id), (known && sighted.get(known.id)) ?? []]
     const finding: Finding = { ...table, before, sightings, drifts: [], filled: [] }
     findings.push(finding)
+    // Release 0.18 kept no shape to compare with.
+    if (isAltered && known && !before && now?.generated.length)
+      finding.drifts = [{ reason: `older records of ${now.sqlName} lack its generated columns` }]
     if (!known || !before || !now || (known.copy && !known.copy.isBegun)) continue
     const shapes = { before, now, isRebuilt: isUpgraded || isAltered }
     const passing = known.isOutbox ? [] : sightings.flatMap((sighting) => sightingDriftOf(sighting, shapes))
     finding.drifts = [...(await driftOf(database, known, shapes)), ...passing]
-    for (const { id, sqlName } of known.isOutbox ? [] : attachedOf(shapes))
-      if ((await hasRow(database, sqlName)) !== false) finding.filled.push(id)
+    for (const { id, sqlName } of attachedOf(shapes))
+      if (now.publication.major === 14 || (await hasRow(database, sqlName)) !== false) finding.filled.push(id)
   }
   await database.query('COMMIT')
   await ledger.commit(() => {
@@ -174,7 +178,13 @@ function noteShape(ledger: Ledger, table: FollowedTable, finding: Finding): bool
     if (isRemoval) ledger.addRemoval(table, reason)
     else ledger.addGap(table, { reason })
   }
-  if (filled.length > 0) ledger.requestRecopy(table, { partitions: filled, sinceMs: before!.readMs - clockMarginMs })
+  // This renews the stream on version 14; see Ledger.renewalAfter.
+  const hasMoved = drifts.some(({ isRemoval }) => isRemoval) || (table.isOutbox && filled.length > 0)
+  if (hasMoved && table.behind === undefined && lsnOf(table.fromLsn) < lsnOf(ledger.position.lsn))
+    table.fromLsn = ledger.position.lsn
+  if (filled.length > 0 && table.isOutbox) noteOutboxPartition(ledger, table)
+  else if (filled.length > 0)
+    ledger.requestRecopy(table, { partitions: filled, sinceMs: before!.readMs - clockMarginMs })
   // Its copy can't continue, so the slot needn't keep anything for it.
   if (table.copy && (shape?.published ?? null) === null) table.behind = table.parts = undefined
   const now = shape && before ? { ...shape, formerNames: formerNamesOf(before, shape, sightings) } : shape
@@ -186,4 +196,12 @@ function noteShape(ledger: Ledger, table: FollowedTable, finding: Finding): bool
   }
   ledger.setShape(table.id, now)
   return true
+}
+
+/** The rows that a partition brings along are no events, but version 14 may also skip those that follow. */
+function noteOutboxPartition(ledger: Ledger, table: FollowedTable): void {
+  if (ledger.server.major > 14) return
+  ledger.addGap(table, {
+    reason: `PostgreSQL 14 may have skipped the first events of a new partition of ${table.sqlName}`,
+  })
 }

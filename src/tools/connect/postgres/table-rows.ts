@@ -84,7 +84,13 @@ export class TableRows {
   async moreWithin(waitMs: number): Promise<boolean | undefined> {
     let timer: NodeJS.Timeout | undefined
     const timeout = new Promise<undefined>((resolve) => (timer = setTimeout(() => resolve(undefined), waitMs)))
-    const more = this.reader.more()
+    const more = this.reader.more().catch((error: Error & { code?: string }) => {
+      if (!error.code?.startsWith('22')) throw error
+      throw failure(
+        `a row of ${this.sqlName} can't be read: ${error.message}`,
+        'Correct it, and restart the connector.',
+      )
+    })
     return Promise.race([more, timeout]).finally(() => clearTimeout(timer))
   }
 

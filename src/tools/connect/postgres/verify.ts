@@ -41,12 +41,18 @@ const pollMs = 100
 export async function verifyTable(task: Task, sqlName: string, listener: VerifyListener): Promise<Verdict> {
   for (let attempt = 1; ; attempt++) {
     listener.onStep(() => 'waiting for its copy to finish')
-    const position = await untilPosition(task, sqlName, (family) => !family.some(({ copy, recopy }) => copy ?? recopy))
+    const position = await untilPosition(task, sqlName, (family) => !isBeingCopied(family))
     const verdict = await compare(task, position, familyIn(position, sqlName), listener).catch((error: unknown) => {
       if (attempt >= 3 || !(error instanceof Error) || error.constructor !== Error || task.signal.aborted) throw error
     })
     if (verdict !== undefined) return verdict
   }
+}
+
+/** A copy that waits for a gap's fix doesn't count. */
+function isBeingCopied(family: readonly FollowedTable[]): boolean {
+  const { recopy, gaps, isDropped } = family[0]!
+  return !isDropped && (recopy !== undefined || (gaps === undefined && family.some(({ copy }) => copy)))
 }
 
 function familyIn(position: Position, sqlName: string): FollowedTable[] {

@@ -7,6 +7,7 @@ import { failure, type Task } from '../connector.js'
 import { itemsOf } from '../settings.js'
 import { findChildren, findTable, type Table, topicOf } from './catalog.js'
 import type { Database } from './database.js'
+import type { Flaw } from './flaws.js'
 import type { FollowedTable } from './position.js'
 
 export interface Wanted {
@@ -17,6 +18,25 @@ export interface Wanted {
   readonly replaced?: FollowedTable | undefined
   /** No table has the name any more. A renamed one is still followed. */
   readonly isMissing?: boolean
+  /** Why one of its children isn't followed. */
+  flaw?: Flaw
+}
+
+/** Each has an entry in the position, which is one record. */
+const maxChildren = 2000
+
+function twinFlawOf({ sqlName }: Table, parent: string): Flaw {
+  const fix = `Add ${sqlName} to tables, which gives it a topic of its own.`
+  return { reason: `${sqlName} inherits from ${parent}, but goes to the topic of another parent`, fix, effect: 'loses' }
+}
+
+function excessFlawOf(parent: string): Flaw {
+  const fix = 'Use partitions in place of inheritance, or give the table a connector of its own.'
+  return {
+    reason: `the children of ${parent} exceed the ${maxChildren} that a connector follows`,
+    fix,
+    effect: 'loses',
+  }
 }
 
 export async function findWanted(
@@ -32,14 +52,17 @@ export async function findWanted(
   const children: Wanted[] = []
   for (const child of await findChildren(database, [...byId.keys()])) {
     const { given, topic, isOutbox = false } = byId.get(child.parentId)!
-    if (children.at(-1)?.facts.id === child.id) {
-      const parents = `${children.at(-1)!.facts.given} and ${given}`
-      throw failure(
-        `${child.sqlName} inherits from both ${parents}`,
-        'Add it to tables, which gives it a topic of its own.',
-      )
-    }
     const known = knownById.get(child.id)
+    const flaw =
+      children.at(-1)?.facts.id === child.id
+        ? twinFlawOf(child, given)
+        : children.length >= maxChildren
+          ? excessFlawOf(given)
+          : undefined
+    if (flaw !== undefined) {
+      roots.find(({ facts }) => facts.id === child.parentId)!.flaw ??= flaw
+      continue
+    }
     if (known?.parentId === child.parentId) {
       const { sqlName, schema, name } = known
       children.push({ facts: { ...child, sqlName, schema, name, given, topic, isOutbox }, known })
