@@ -34,6 +34,7 @@ export class TableModel {
   private readonly idType: keyof typeof idValues
   private readonly generated: '' | 'STORED' | 'VIRTUAL'
   private readonly hasFullPartitions: boolean
+  private readonly isVacuumed: boolean
   /** Regions 0 and 1 have partitions or children from the start. */
   private regions = [0, 1]
   private nextRegion = 2
@@ -53,6 +54,7 @@ export class TableModel {
     if (this.kind === 'plain' && random.chance(0.15)) this.key = 'index'
     this.isFull = this.key === 'none' || (this.key !== 'index' && random.chance(0.35))
     this.hasFullPartitions = this.isFull ? isCalm || random.chance(0.7) : random.chance(0.15)
+    this.isVacuumed = this.kind === 'plain' && random.chance(0.4)
     this.idType = random.pick(Object.keys(idValues) as (keyof typeof idValues)[])
     this.generated = random.pick(['', 'STORED', major >= 18 && !isCalm ? 'VIRTUAL' : ''])
     if (this.key === 'generated') this.generated = 'STORED'
@@ -96,11 +98,15 @@ export class TableModel {
     const { name, random, kind } = this
     const column = `x${this.nextColumn++}`
     const steps = [
-      () => `ALTER TABLE ${name} ADD ${column} int; UPDATE ${name} SET ${column} = k WHERE k % 3 = 0`,
+      // A new column and a rewrite between two surveys look like a column with a volatile default.
+      () =>
+        this.isVacuumed
+          ? `VACUUM FULL ${name}`
+          : `ALTER TABLE ${name} ADD ${column} int; UPDATE ${name} SET ${column} = k WHERE k % 3 = 0`,
       () => `ALTER TABLE ${name} DROP IF EXISTS x${random.below(this.nextColumn)}`,
       () => `ALTER TABLE ${name} ALTER n SET DEFAULT 7; CREATE INDEX ON ${name} (n)`,
       () => `ALTER TYPE mood ADD VALUE '${name}${column}'`,
-      () => (kind === 'plain' ? `VACUUM FULL ${name}` : `ANALYZE ${name}`),
+      () => `ANALYZE ${name}`,
       ...(kind === 'plain' ? [] : [() => this.grow(this.newMember), () => this.grow(this.attached)]),
       ...(kind === 'plain' ? [] : [() => this.grow(this.attached)]),
     ]
