@@ -3,6 +3,7 @@
  * Runs on: main thread of clients, browsers. Touches: nothing.
  */
 import { checkOptions } from './check-options.js'
+import { exactJson, type JsonFormat } from './json/json-format.js'
 import { readInt64, writeInt64 } from '#core/base/bytes/int64.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 
@@ -43,23 +44,27 @@ function present(bytes: Uint8Array | null): Uint8Array {
 }
 
 /**
- * A codec for JSON. Without `validate`, values are not checked.
+ * A codec for JSON. Without `validate`, values are not checked. An integer that a `number` would round is a `bigint`,
+ * and such a decimal an `ExactNumber`. What JSON lacks is refused, such as a `Set`, bytes or NaN.
  * @example
  * const flight = json({ validate: (value) => FlightSchema.parse(value) })
  */
 export function json<T = unknown>(options: JsonOptions<T> = {}): Codec<T> {
   checkOptions('json()', options, { validate: 1 }, false)
   const { validate } = options
+  const plain = jsonWith<T>(exactJson)
+  if (validate === undefined) return plain
+  return { encode: (value) => plain.encode(validate(value)), decode: (bytes) => validate(plain.decode(bytes)) }
+}
+
+export function jsonWith<T>(format: JsonFormat = JSON): Codec<T> {
   return {
     encode: (value) => {
-      const text = JSON.stringify(validate === undefined ? value : validate(value)) as string | undefined
+      const text = format.stringify(value)
       if (text === undefined) throw new Error(`JSON has no ${typeof value}`)
       return text
     },
-    decode: (bytes) => {
-      const value: unknown = JSON.parse(textOf(present(bytes)))
-      return validate === undefined ? (value as T) : validate(value)
-    },
+    decode: (bytes) => format.parse(textOf(present(bytes))) as T,
   }
 }
 
@@ -67,6 +72,7 @@ export function json<T = unknown>(options: JsonOptions<T> = {}): Codec<T> {
 export const string: Codec<string> = {
   encode: (value) => {
     if (typeof value !== 'string') throw new Error(`it is ${describe(value)}, not text`)
+    if (/\p{Cs}/u.test(value)) throw new Error('it has half of a surrogate pair; use toWellFormed()')
     return value
   },
   decode: (bytes) => textOf(present(bytes)),
@@ -98,7 +104,7 @@ export const int32: Codec<number> = {
 /** A codec for numbers, in the format of Kafka's DoubleSerializer. */
 export const float64: Codec<number> = {
   encode: (value) => {
-    if (typeof value !== 'number') throw new Error(`it is ${describe(value)}, not a number`)
+    if (!(Object(value) instanceof Number)) throw new Error(`it is ${describe(value)}, not a number`)
     viewOf(scratch).setFloat64(0, value)
     return scratch.slice()
   },

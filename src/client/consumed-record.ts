@@ -117,12 +117,13 @@ export class ConsumedRecord {
 
   /**
    * Parses the value as JSON, without checking that it is a `T`. Throws INVALID_RECORD if it is not JSON.
+   * In Node.js, numbers keep their digits as with the codec `json()`.
    * @example
    * const order = record.json<Order>()
    */
   json<T = unknown>(): T {
     try {
-      return JSON.parse(this.text() ?? 'null') as T
+      return (this.origin.platform.json ?? JSON).parse(this.text() ?? 'null') as T
     } catch (cause) {
       const message = `record ${this.offset} of ${this.topic}-${this.partition}: its value is not JSON`
       const remedy = 'Read it with text() or value, and see who produced it.'
