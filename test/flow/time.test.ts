@@ -5,7 +5,7 @@
 import { expect } from 'chai'
 import { flow, type FlowOptions } from '#src/client/flow/index.js'
 import { until } from '../support/until.js'
-import { OneBroker } from './one-broker.js'
+import { failureOf, OneBroker } from './one-broker.js'
 
 describe("a flow's time", () => {
   const at = new OneBroker()
@@ -32,6 +32,59 @@ describe("a flow's time", () => {
       expect(at.warnings).to.eql([])
     })
   }
+
+  it('loads a table first, past a deletion and a row from the future', async () => {
+    await at.create({ in: 1, rows: 1, out: 1 })
+    await at.send('in', [['b', 1, 5000]])
+    await at.send('rows', [
+      ['a', 0],
+      ['later', Date.now() + 86_400_000],
+    ])
+    await at.client.producer().send({ topic: 'rows', key: 'a', value: null })
+    await at.send('rows', [['b', 7]])
+    const app = flow(at.client, 'app')
+    app
+      .from('in')
+      .join(app.table<number>('rows', { time: (value) => value }), (_, row) => row)
+      .to('out')
+    await app.run(at.toEnd)
+    expect(await at.values('out')).to.eql([7])
+  })
+
+  it('sets a record from the future aside, unless its output topic allows it', async () => {
+    const tomorrowMs = Date.now() + 86_400_000
+    await at.create({ in: 1, out: 1, counts: 1, plans: 1 })
+    await at.client.admin().alterTopicConfig('plans', { 'message.timestamp.after.max.ms': 2 * 86_400_000 })
+    await at.send(
+      'in',
+      [1, tomorrowMs, 2].map((value) => ['a', value]),
+    )
+    const run = async (name: string, deadLetters: string | undefined, define: (input: any) => void) => {
+      const app = flow(at.client, name, { deadLetters })
+      define(app.from<number>('in', { time: (value) => value }))
+      await app.run(at.toEnd)
+      return app.counts
+    }
+    const count = (input) =>
+      input
+        .window({ size: 100 })
+        .count('n')
+        .map(({ value }) => value)
+        .to('counts')
+    expect(await run('copy', 'dead', (input) => input.to('out'))).to.include({ deadLetters: 1 })
+    expect(await run('plan', 'dead', (input) => input.to('plans'))).to.include({ deadLetters: 0 })
+    expect(await run('count', 'dead', count)).to.include({ deadLetters: 1, late: 0 })
+    expect(await run('wait', undefined, count)).to.include({ late: 0 })
+    const outputs = await Promise.all(['out', 'plans', 'counts', 'dead'].map((topic) => at.values(topic)))
+    expect(outputs).to.eql([
+      [1, 2],
+      [1, tomorrowMs, 2],
+      [2, 2],
+      [tomorrowMs, tomorrowMs],
+    ])
+    const { message } = await failureOf(run('stop', undefined, (input) => input.to('out')))
+    expect(message).to.match(/offset 1 of in-0: .*further in the future than message.timestamp.after.max.ms of out/)
+  })
 
   it("doesn't take a partition for quiet while an open transaction holds its records back", async () => {
     await at.create({ in: 2, out: 1 })

@@ -4,6 +4,7 @@
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { millisecondsAgo } from '#core/client/start-text.js'
+import { ExactNumber } from '../json/exact-number.js'
 import type { Duration } from './flow-types.js'
 
 export function usage(message: string, remedy: string): StreamBusError {
@@ -44,17 +45,45 @@ export function synchronous<Result>(result: Result): Result {
 }
 
 export function stateKey(step: string, key: unknown): string {
-  if (typeof key === 'string') return key
+  if (typeof key === 'string') return wellFormed(step, key)
   throw new Error(`the key is ${shown(key)}, but step "${step}" needs a string; put keyBy() before it`)
 }
 
 export function newKey(step: string, key: unknown): string {
-  if (typeof key === 'string' || typeof key === 'bigint' || Number.isFinite(key)) return String(key)
+  if (typeof key === 'string') return wellFormed(step, key)
+  if (typeof key === 'bigint' || Number.isFinite(key) || key instanceof ExactNumber) return String(key)
   throw new Error(`keyBy("${step}") got ${shown(key)} as the key; return a string or a number`)
 }
 
+/** UTF-8 would turn every lone surrogate into U+FFFD, and so merge different keys. */
+function wellFormed(step: string, key: string): string {
+  if (!/\p{Cs}/u.test(key)) return key
+  throw new Error(`the key ${shown(key)} of step "${step}" has half of a surrogate pair; use toWellFormed()`)
+}
+
+/**
+ * Beyond 2^53, different ids round to the same number. A round id such as 1850000000000000000 is read as a number too,
+ * so a key passes if the value has it, and the record has no other digits that round to it.
+ */
+export function checkUnrounded(step: string, key: number, valueText: string, recordText: string): void {
+  const digits = String(key)
+  const rivals = recordText.match(/-?\d{16,}/g)?.filter((one) => Number(one) === key) ?? []
+  const isRounded = rivals.length > 0 && !rivals.includes(digits)
+  if (!isRounded && valueText.match(/-?\d[\d.e+]*/g)?.includes(digits)) return
+  throw new Error(
+    `keyBy("${step}") got ${digits}, which is beyond 2^53 and may be rounded; return a bigint or a string`,
+  )
+}
+
+/** As a topic's default for `message.timestamp.after.max.ms`. */
+export const maxAheadMs = 3_600_000
+
+export function timeError(timestampMs: number, problem: string): Error {
+  return new Error(`the record's time, ${new Date(timestampMs).toJSON() ?? timestampMs}, is ${problem}`)
+}
+
 export function checkedTime(what: string, given: number | Date): number {
-  const timeMs = given instanceof Date ? given.getTime() : given
+  const timeMs = given instanceof Date || (given as unknown) instanceof ExactNumber ? Number(given) : given
   // A time beyond the year 5000 is in microseconds or nanoseconds, and its window would never close.
   if (typeof timeMs === 'number' && timeMs >= 0 && timeMs < 1e14) return Math.floor(timeMs)
   throw new Error(`${what} is ${shown(timeMs)}; expected milliseconds since 1970`)

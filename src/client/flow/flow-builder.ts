@@ -14,7 +14,7 @@ export abstract class FlowBuilder {
   /** @internal */
   abstract readonly graph: Graph
 
-  /** Reads a topic's values. Records without a value are skipped, unless the codec is `nullable`. */
+  /** Reads a topic's values. Unless the codec is `nullable`, records without a value reach only `toTable`. */
   from<Value = unknown, Key = string>(
     topic: FlowTopic<Value, Key>,
     options?: SourceOptions<Value>,

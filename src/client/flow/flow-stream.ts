@@ -61,7 +61,7 @@ const increment = (count: number): number => count + 1
 
 /**
  * Records on their way through a flow. Each call adds a step, and several steps may follow the same stream. Your
- * functions must be synchronous, and may be called again for a record after a failure.
+ * functions must be synchronous, and may be called again for a record after a failure. Each branch gets its own copy.
  */
 export class FlowStream<Value, Key = string> {
   private readonly graph: Graph
@@ -101,7 +101,9 @@ export class FlowStream<Value, Key = string> {
 
   /** Passes on the records of both streams. */
   merge<Other>(other: FlowStream<Other, Key>): FlowStream<Value | Other, Key> {
-    return this.followedBy({ start: (_, emit) => [emit, emit] }, [FlowStream.nodeOf('merge()', other)])
+    return this.followedBy({ deletions: 'pass', start: (_, emit) => [emit, emit] }, [
+      FlowStream.nodeOf('merge()', other),
+    ])
   }
 
   /**
@@ -173,7 +175,7 @@ export class FlowStream<Value, Key = string> {
     return { aggregate, count: (name) => aggregate(name, 0, increment, (earlier, later) => earlier + later) }
   }
 
-  /** Keeps the latest value of each key. Null deletes a key. */
+  /** Keeps the latest value of each key. Null deletes a key, and so does a source's record without a value. */
   toTable(name: string): FlowTable<NonNullable<Value>> {
     const topic = this.graph.topicOf(name)
     return { topic, node: this.graph.add(tableStep(name, topic), [this.node]) }
@@ -242,7 +244,7 @@ export class FlowStream<Value, Key = string> {
   }
 
   private stateless<Next>(receiver: (emit: Emit) => Emit): FlowStream<Next, Key> {
-    return this.followedBy({ start: (_, emit) => [receiver(emit)] })
+    return this.followedBy({ deletions: 'pass', start: (_, emit) => [receiver(emit)] })
   }
 
   private followedBy<Next, NextKey>(step: Step, others: readonly Node[] = []): FlowStream<Next, NextKey> {

@@ -61,7 +61,7 @@ export interface FlowRecord<Value, Key = string> {
   readonly key: Key | null
   readonly value: Value
   readonly timestampMs: number
-  /** The last value of each header, as text. */
+  /** The last value of each header, as text. Despite this type, one that isn't UTF-8 is a `Uint8Array`. */
   readonly headers: Readonly<Record<string, string | null>>
 }
 

@@ -10,7 +10,7 @@ import { FlowBuilder } from './flow-builder.js'
 import type { FlowCounts, FlowOptions, FlowRunOptions } from './flow-types.js'
 import { Graph } from './graph.js'
 import { runFlow } from './running/flow-run.js'
-import { prepareTopics } from './running/flow-topics.js'
+import { prepareTopics, timeLimitsOf } from './running/flow-topics.js'
 import { Reporter } from './running/reporter.js'
 
 const runNames: OptionNames<FlowRunOptions> = {
@@ -74,12 +74,13 @@ export class Flow extends FlowBuilder {
     const isClosed = (): boolean => signal.aborted || client.connection.state === 'closed'
     do {
       const base = { client, graph, stages, options, reporter, signal }
-      const topics = await prepareTopics(base).catch((error: unknown) => {
+      const prepare = async () => ({ topics: await prepareTopics(base), timeLimits: await timeLimitsOf(base) })
+      const prepared = await prepare().catch((error: unknown) => {
         if (!isClosed()) throw error
       })
-      if (topics === undefined) return
+      if (prepared === undefined) return
       try {
-        if ((await runFlow({ ...base, topics })) === 'ended') return
+        if ((await runFlow({ ...base, ...prepared })) === 'ended') return
       } catch (error) {
         if (!StreamBusError.is(error) || !restarting.includes(error.name)) throw error
         reporter.continues(`loads its state again: ${error.message}`, error)

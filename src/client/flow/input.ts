@@ -5,8 +5,9 @@
  * Behind a `keyBy`, records of many partitions mix, and a fast one must not make the records of a slow one late. So the
  * time there is the lowest that those partitions have announced, in records without a key.
  */
+import { isUtf8, textOfUtf8 } from '#core/base/bytes/utf8.js'
 import type { ConsumedRecord } from '../consumed-record.js'
-import { checkedTime, synchronous } from './checks.js'
+import { checkedTime, maxAheadMs, synchronous } from './checks.js'
 import type { FlowRecord } from './flow-types.js'
 import type { Source } from './graph.js'
 import { valueOfText } from './state/stored-value.js'
@@ -23,23 +24,26 @@ export interface Announcement {
   readonly timeMs: number
 }
 
-const decoder = new TextDecoder()
-
 export function headerTexts({ headers }: InputRecord): FlowRecord<unknown>['headers'] {
-  return Object.fromEntries(headers.map(({ key, value }) => [key, value && decoder.decode(value)]))
+  const textOf = (bytes: Uint8Array): unknown =>
+    isUtf8(bytes, 0, bytes.length) ? textOfUtf8(bytes, 0, bytes.length) : new Uint8Array(bytes)
+  return Object.fromEntries(headers.map(({ key, value }) => [key, value && (textOf(value) as string)]))
 }
 
 export class Input {
   readonly source: Source
   emit: Emit = () => {}
+  /** The tables that get the deletions which the other steps don't see. */
+  readonly tables: Emit[] = []
   timeMs = -1
   committedTimeMs = -1
-  /** The next record. The four fields below describe it. */
+  /** The next record. The five fields below describe it. */
   record: InputRecord | undefined
-  kind: 'value' | 'skipped' | 'announcement' | 'error' = 'skipped'
+  kind: 'value' | 'deletion' | 'skipped' | 'announcement' | 'error' = 'skipped'
   key: unknown
   value: unknown
   timestampMs = -1
+  isTombstone = false
   /** It isn't stored, because announcements are repeated. */
   private readonly announced = new Map<number, number>()
   private announcerCount = 0
@@ -60,6 +64,11 @@ export class Input {
       this.kind = 'error'
       this.value = error
     }
+  }
+
+  /** Returns where the record stands among those of other inputs. One from the future must not hold back its own. */
+  orderMs(nowMs: number): number {
+    return this.timestampMs > nowMs + maxAheadMs ? -1 : this.timestampMs
   }
 
   reach(timeMs: number): void {
@@ -90,17 +99,27 @@ export class Input {
   private decode(record: InputRecord): Input['kind'] {
     const { source } = this
     const bytes = record.value
-    if (bytes === null && !this.takesNull && source.kind !== 'table') return 'skipped'
+    this.isTombstone = bytes === null
+    if (bytes === null && (!this.takesNull || source.kind === 'table')) return this.decodeDeletion(record)
     const key = source.key.decode(record.key)
-    const value = bytes === null && source.kind === 'table' ? null : source.value.decode(bytes)
+    const value = source.value.decode(bytes)
     const timestampMs =
       source.time === undefined || bytes === null
-        ? Math.max(0, record.timestampMs)
+        ? Math.max(0, source.time === undefined ? record.timestampMs : this.timeMs)
         : checkedTime("the record's time", synchronous(source.time(value as never)))
     this.key = key
     this.value = source.kind === 'records' ? { key, value, timestampMs, headers: headerTexts(record) } : value
     this.timestampMs = timestampMs
     return 'value'
+  }
+
+  private decodeDeletion(record: InputRecord): Input['kind'] {
+    const { source } = this
+    if (source.kind !== 'table' && (this.tables.length === 0 || record.key === null)) return 'skipped'
+    this.key = source.key.decode(record.key)
+    // Its timestamp is of another clock than the result of `time`. With 0, it directly follows the record before it.
+    this.timestampMs = source.time === undefined ? Math.max(0, record.timestampMs) : 0
+    return 'deletion'
   }
 }
 

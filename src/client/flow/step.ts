@@ -19,6 +19,10 @@ export interface Expiry {
 export interface StepHost {
   /** The step's time, or a negative number while it is unknown. */
   readonly timeMs: number
+  /** Returns the value of the record in progress as text, which is empty for a timer. */
+  recordText(): string
+  /** Throws if the topic would refuse the time. The broker's refusal would fail the whole transaction. */
+  checkTime(topic: string, timestampMs: number): void
   /** Returns the task's one store for a topic. */
   store<Kind extends Store>(topic: string, Class: new (topic: string, undoLog: UndoLog) => Kind): Kind
   expire(expiry: Expiry): void
@@ -36,6 +40,8 @@ export interface Step {
   readonly holdsMs?: number
   /** The topic through which it passes records to another stage. */
   readonly passesTo?: string
+  /** What it does with a source's record that has no value, and that the source skips: pass it on, or apply it. */
+  readonly deletions?: 'pass' | 'apply'
   /** Returns what receives the records of each parent. */
   start(host: StepHost, emit: Emit): readonly Emit[]
 }

@@ -6,9 +6,10 @@
  */
 import { deadLetterOf, type FailedRecord } from '../processing/dead-letters.js'
 import type { ProducerRecord } from '../producer-options.js'
-import { ProgramError } from './checks.js'
+import { maxAheadMs, ProgramError, timeError } from './checks.js'
+import { copyOf } from './copy-value.js'
 import type { Graph, Node, Stage } from './graph.js'
-import { type Announcement, Input } from './input.js'
+import { type Announcement, Input, type InputRecord } from './input.js'
 import { type Store, UndoLog } from './state/store.js'
 import type { TimedCell } from './state/timed-store.js'
 import type { Emit, Expiry, StepHost } from './step.js'
@@ -18,6 +19,9 @@ export interface Failure {
   readonly record: FailedRecord
   readonly error: unknown
 }
+
+/** How far from the clock the times of each output topic may be. */
+export type TimeLimits = ReadonlyMap<string, { readonly aheadMs: number; readonly behindMs: number }>
 
 interface Clock extends StepHost {
   timeMs: number
@@ -45,39 +49,54 @@ export class Task {
   private readonly graph: Graph
   private readonly undoLog = new UndoLog()
   private readonly clocks: Clock[] = []
+  private readonly timeLimits: TimeLimits
+  private current: InputRecord | undefined
+  private nowMs = 0
   private outputBefore = 0
   private lateBefore = 0
 
   /** The stage must list only the sources that have this partition. */
-  constructor(graph: Graph, stage: Stage, partition: number) {
+  constructor(graph: Graph, stage: Stage, partition: number, timeLimits: TimeLimits = new Map()) {
+    this.timeLimits = timeLimits
     this.graph = graph
     this.partition = partition
     const rank = ({ source }: Input): number => (source.kind === 'table' ? 0 : 1)
     this.inputs = stage.sources.map((source) => new Input(source)).sort((a, b) => rank(a) - rank(b))
     this.shapes = new Map(stage.nodes.flatMap(({ step }) => (step.shape === undefined ? [] : [step.shape])))
     const receivers = new Map(stage.nodes.map((node): [Node, Emit[]] => [node, []]))
+    const tables = new Map(stage.nodes.map((node): [Node, Set<Emit>] => [node, new Set()]))
     for (const node of [...stage.nodes].reverse()) {
       const { step, parents, source } = node
       const clock = this.clockOf(node)
       const started = step.start(clock, toAll(receivers.get(node)!))
-      for (const [index, parent] of parents.entries())
-        if (started[index]) receivers.get(parent)!.unshift(started[index])
-      for (const input of this.inputs) if (input.source === source) input.emit = started[0]!
+      const deleting = step.deletions === 'apply' ? started : step.deletions === 'pass' ? tables.get(node)! : []
+      for (const [index, parent] of parents.entries()) {
+        const receive = started[index]
+        if (receive === undefined) continue
+        receivers.get(parent)!.unshift(step.time === 'records' ? this.refusingFuture(receive) : receive)
+        for (const table of deleting) tables.get(parent)!.add(table)
+      }
+      for (const input of this.inputs.filter((one) => one.source === source)) {
+        input.emit = started[0]!
+        input.tables.push(...tables.get(node)!)
+      }
       if (step.time !== undefined || stage.timed.has(step.passesTo ?? '')) this.clocks.unshift(clock)
     }
   }
 
   /** Processes the oldest loaded record, which `input` has. Returns false if timers come first: then call it again. */
   process(input: Input, nowMs: number): boolean {
+    // A timestamp in the future would make all other records late until then.
+    const timeMs = input.isTombstone ? -1 : Math.min(input.orderMs(nowMs), nowMs)
     if (this.clocks.length > 0) {
-      // A timestamp in the future would make all other records late until then.
-      const timeMs = Math.min(input.timestampMs, nowMs)
       for (const one of this.inputs) if (one.record !== undefined && one.source.kind !== 'rekeyed') one.reach(timeMs)
       if (!this.fire(nowMs)) return false
-    }
-    this.begin()
+    } else if (input.source.time !== undefined) input.reach(timeMs)
+    this.nowMs = nowMs
+    this.begin(input.record)
     try {
       if (input.kind === 'value') input.emit(input.value, input.key, input.timestampMs)
+      else if (input.kind === 'deletion') for (const table of input.tables) table(null, input.key, input.timestampMs)
       else if (input.kind === 'announcement') input.applyAnnouncement()
       else if (input.kind === 'error') throw input.value
     } catch (error) {
@@ -91,6 +110,7 @@ export class Task {
   /** Moves the steps' times, and fires a few timers. Returns true if no more are due. */
   fire(nowMs: number): boolean {
     let left = firingsPerCall
+    this.nowMs = nowMs
     for (const clock of this.clocks) {
       clock.timeMs = timeOf(clock, nowMs)
       for (const expiry of clock.expiries) {
@@ -142,7 +162,26 @@ export class Task {
     return true
   }
 
-  private begin(): void {
+  /** Without dead letters, a record from the future waits in its window. */
+  private refusingFuture(receive: Emit): Emit {
+    if (this.graph.deadLetters === undefined) return receive
+    return (value, key, timestampMs) => {
+      if (timestampMs > this.nowMs + maxAheadMs) throw timeError(timestampMs, 'more than an hour in the future')
+      receive(value, key, timestampMs)
+    }
+  }
+
+  private checkTime(topic: string, timestampMs: number): void {
+    const limits = this.timeLimits.get(topic)
+    if (limits === undefined) return
+    if (timestampMs - this.nowMs > limits.aheadMs)
+      throw timeError(timestampMs, `further in the future than message.timestamp.after.max.ms of ${topic} allows`)
+    if (this.nowMs - timestampMs > limits.behindMs)
+      throw timeError(timestampMs, `further in the past than message.timestamp.before.max.ms of ${topic} allows`)
+  }
+
+  private begin(record?: InputRecord): void {
+    this.current = record
     this.undoLog.clear()
     this.outputBefore = this.output.length
     this.lateBefore = this.lateCount
@@ -176,6 +215,8 @@ export class Task {
         if (!this.stores.has(topic)) this.stores.set(topic, new Class(topic, this.undoLog))
         return this.stores.get(topic) as InstanceType<typeof Class>
       },
+      recordText: () => this.current?.text() ?? '',
+      checkTime: (topic, timestampMs) => this.checkTime(topic, timestampMs),
       expire: (expiry) => void expiries.push(expiry),
       write: (record) => void this.output.push(record),
       countLate: () => void this.lateCount++,
@@ -197,7 +238,10 @@ function dueIn({ store, afterMs }: Expiry, timeMs: number): TimedCell | undefine
 
 function toAll(receivers: readonly Emit[]): Emit {
   if (receivers.length === 1) return receivers[0]!
+  // The last one gets the original, which no step has seen until then.
+  const [others, last] = [receivers.slice(0, -1), receivers.at(-1)]
   return (value, key, timestampMs) => {
-    for (const receive of receivers) receive(value, key, timestampMs)
+    for (const receive of others) receive(copyOf(value), copyOf(key), timestampMs)
+    last?.(value, key, timestampMs)
   }
 }

@@ -203,6 +203,51 @@ describe('a flow', () => {
     expect(valuesOf(test)).to.eql([...values, null])
   })
 
+  it('keeps a change in place within its branch, and within its pair of a join', () => {
+    const test = testFlow((app) => {
+      const input = app.from<any>('in')
+      input.map((value) => value.tags.push('first'))
+      input.to('out')
+      input.joinStream('j', app.from('other'), { within: 10 }, (value, tag) => value.tags.push(tag)).to('pairs')
+    })
+    sendAt(test, [1, 2], 'other')
+    test.send('in', { key: 'a', value: { tags: [] } })
+    expect([valuesOf(test), valuesOf(test, 'pairs')]).to.eql([[{ tags: [] }], [1, 1]])
+  })
+
+  it("deletes a table's key for a tombstone that the steps before it skip", () => {
+    const test = testFlow((app) => {
+      const input = app.from<any>('in')
+      input.toTable('whole')
+      input
+        .filter(({ after }) => after)
+        .map(({ after }) => after)
+        .toTable('rows')
+      input.count('n').toTable('counts')
+      input.to('out')
+    })
+    for (const key of ['a', 'b']) test.send('in', { key, value: { after: 1 } })
+    for (const key of ['a', null]) test.send('in', { key, value: null })
+    expect(['whole', 'rows', 'counts'].map((name) => [...test.state(name).keys()].join())).to.eql(['b', 'b', 'a,b'])
+    expect(valuesOf(test)).to.have.length(2)
+  })
+
+  for (const time of [undefined, (value: number) => value]) {
+    it(`doesn't move its time for a tombstone, ${time ? 'with' : 'without'} the option time`, () => {
+      const test = testFlow((app) =>
+        app
+          .from({ name: 'in', value: nullable(int32) }, { time })
+          .window({ size: 10, grace: 0 })
+          .count('n'),
+      )
+      sendAt(test, [11])
+      test.send('in', { key: 'a', value: null, timestampMs: 5000 })
+      sendAt(test, [12])
+      expect(test.counts.late).to.equal(0)
+      expect(test.state('n').get('a/10')).to.equal(time ? 3 : 2)
+    })
+  }
+
   const cyclic: unknown[] = []
   cyclic.push(cyclic)
   const mistakes: Record<string, (app: FlowBuilder) => unknown> = {

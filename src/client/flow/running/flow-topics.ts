@@ -4,8 +4,9 @@
  */
 import type { TopicInfo } from '#core/wire/protocol/codecs.generated.js'
 import { DeadLetters, maxLetterBytes } from '../../processing/dead-letters.js'
-import { usage } from '../checks.js'
+import { maxAheadMs, usage } from '../checks.js'
 import type { Source, Stage } from '../graph.js'
+import type { TimeLimits } from '../task.js'
 import { requireOffsetsForState } from './restore.js'
 import { type FlowContext, persistently } from './run-context.js'
 
@@ -33,6 +34,22 @@ export function prepareTopics(context: FlowContext): Promise<Topics> {
     if (graph.deadLetters !== undefined) await new DeadLetters(client, graph.deadLetters, graph.name).prepare()
     await requireOffsetsForState(context)
     return topics
+  })
+}
+
+export function timeLimitsOf(context: FlowContext): Promise<TimeLimits> {
+  const { client, graph, signal } = context
+  return persistently(context, async () => {
+    const limits = new Map<string, { aheadMs: number; behindMs: number }>()
+    for (const name of graph.sinks.keys()) {
+      const { configs } = await client.admin().describeTopic(name, { signal })
+      if (configs['message.timestamp.type'] === 'LogAppendTime') continue
+      // ACLs may hide the settings. Then only a flow that can set a record aside gains by assuming the default.
+      const assumedMs = graph.deadLetters === undefined ? Number.POSITIVE_INFINITY : maxAheadMs
+      const aheadMs = Number(configs['message.timestamp.after.max.ms'] ?? assumedMs)
+      limits.set(name, { aheadMs, behindMs: Number(configs['message.timestamp.before.max.ms'] ?? Infinity) })
+    }
+    return limits
   })
 }
 

@@ -41,7 +41,7 @@ export class OwnedTask {
     const sources = stage.sources.filter(({ name }) => partOf(name))
     this.context = context
     this.partitionCount = partitionCountOf(stage, context.topics)
-    this.task = new Task(context.graph, { ...stage, sources }, parts[0]!.partition)
+    this.task = new Task(context.graph, { ...stage, sources }, parts[0]!.partition, context.timeLimits)
     this.readers = this.task.inputs.map((input) => new InputReader(host, input, partOf(input.source.name)!))
   }
 
@@ -81,7 +81,7 @@ export class OwnedTask {
     let nowMs = Date.now()
     this.hasMore = true
     for (let count = 1; this.hasMore && count <= recordsPerTurn && task.stop === undefined; count++) {
-      const reader = this.oldest()
+      const reader = this.oldest(nowMs)
       if (reader === undefined) this.hasMore = !task.fire(nowMs)
       else if (task.process(reader.input, nowMs)) reader.advance()
       if (count % recordsPerLook === 0 && (nowMs = Date.now()) >= untilMs) break
@@ -137,12 +137,12 @@ export class OwnedTask {
   }
 
   /** Returns undefined if there is no record, or if an older one may still be on its way. */
-  private oldest(): InputReader | undefined {
+  private oldest(nowMs: number): InputReader | undefined {
     let oldest: InputReader | undefined
     for (const reader of this.readers) {
       if (!reader.load()) {
         if (reader.isLagging) return undefined
-      } else if (oldest === undefined || reader.input.timestampMs < oldest.input.timestampMs) oldest = reader
+      } else if (oldest === undefined || reader.input.orderMs(nowMs) < oldest.input.orderMs(nowMs)) oldest = reader
     }
     return oldest
   }

@@ -11,6 +11,7 @@ import type { Transactions } from '../../transactions/transactions.js'
 import { delay } from '../../waiter.js'
 import type { FlowRunOptions } from '../flow-types.js'
 import type { Graph, Stage } from '../graph.js'
+import type { TimeLimits } from '../task.js'
 import type { Reporter } from './reporter.js'
 
 export interface FlowContext {
@@ -26,6 +27,7 @@ export interface FlowContext {
 export interface RunContext extends FlowContext {
   /** The sources, as they were when the run began. */
   readonly topics: ReadonlyMap<string, TopicInfo>
+  readonly timeLimits: TimeLimits
   readonly transactions: Transactions
 }
 

@@ -4,7 +4,7 @@
  *
  * Values are kept as text. So a program can't change them in place, and gets the same values as after a restart.
  */
-import { textOfValue, valueOfText } from './stored-value.js'
+import { isPlainNumber, textOfValue, valueOfText } from './stored-value.js'
 
 /** A finite number, the text of any other value, or undefined if the key has none. */
 export type Stored = number | string | undefined
@@ -68,7 +68,7 @@ export class Store {
 
   /** The value undefined deletes the key. */
   set(id: string, value: unknown): void {
-    const stored = value === undefined || Number.isFinite(value) ? (value as Stored) : textOfValue(value)
+    const stored = value === undefined || isPlainNumber(value) ? value : textOfValue(value)
     const cell = this.changing(id)
     this.undoLog.add(this, cell)
     this.assign(cell, stored)

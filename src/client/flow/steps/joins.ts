@@ -3,6 +3,7 @@
  * Runs on: main thread of clients. Touches: nothing.
  */
 import { stateKey, synchronous } from '../checks.js'
+import { copyOf } from '../copy-value.js'
 import { Store } from '../state/store.js'
 import { RangeStore } from '../state/timed-store.js'
 import type { Emit, Step } from '../step.js'
@@ -17,6 +18,7 @@ export interface Join {
 export function tableStep(name: string, topic: string): Step {
   return {
     stores: [{ topic, hasIndex: true }],
+    deletions: 'apply',
     start(host) {
       const store = host.store(topic, Store)
       return [(value, key) => store.set(stateKey(name, key), value ?? undefined)]
@@ -26,6 +28,7 @@ export function tableStep(name: string, topic: string): Step {
 
 export function tableJoinStep(tableTopic: string, join: Join): Step {
   return {
+    deletions: 'pass',
     start(host, emit) {
       const table = host.store(tableTopic, Store)
       return [
@@ -78,7 +81,8 @@ export function streamJoinStep(name: string, topic: string, withinMs: number, la
           for (const cell of partners) {
             const other = cell.value as Waiting
             if (other.isAlone) others.set(cell.id, { value: other.value })
-            const joined = own === lefts ? join.combine(value, other.value) : join.combine(other.value, value)
+            const mine = cell === partners.at(-1) ? value : copyOf(value)
+            const joined = own === lefts ? join.combine(mine, other.value) : join.combine(other.value, mine)
             emit(synchronous(joined), key, Math.max(timestampMs, cell.timeMs))
           }
         }

@@ -3,7 +3,7 @@
  * Runs on: main thread of clients. Touches: nothing.
  */
 import { type BytesLike, bytesOrNull, headersToBytes } from '../../text-bytes.js'
-import { durationMs, newKey, synchronous } from '../checks.js'
+import { checkUnrounded, durationMs, newKey, synchronous } from '../checks.js'
 import type { LateOptions, SinkOptions } from '../flow-types.js'
 import type { CodedTopic, Graph } from '../graph.js'
 import { textOfValue } from '../state/stored-value.js'
@@ -16,6 +16,7 @@ function checked(encoded: BytesLike | null, what: string): BytesLike | null {
 
 export function writerOf<Value>(host: StepHost, sink: CodedTopic, options: SinkOptions<Value> = {}): Emit {
   return (value, key, timestampMs) => {
+    host.checkTime(sink.name, timestampMs)
     const headers = synchronous(options.headers?.(value as Value))
     headersToBytes(headers)
     host.write({
@@ -33,8 +34,12 @@ export function keyByStep(name: string, topic: string, keyOf: (value: never, key
     passesTo: topic,
     start: (host) => [
       (value, oldKey, timestampMs) => {
-        const key = newKey(name, synchronous(keyOf(value as never, oldKey as never)))
-        host.write({ topic, key, value: textOfValue(value), headers: undefined, timestampMs })
+        const given = synchronous(keyOf(value as never, oldKey as never))
+        const key = newKey(name, given)
+        const text = textOfValue(value)
+        if (typeof given === 'number' && Math.abs(given) > Number.MAX_SAFE_INTEGER)
+          checkUnrounded(name, given, text, host.recordText())
+        host.write({ topic, key, value: text, headers: undefined, timestampMs })
       },
     ],
   }
