@@ -181,7 +181,8 @@ describe('schema codecs', () => {
     const schema = Object.freeze({ type: 'object', properties: { total: { $ref: 'cents.json' } } })
     const out = topicOf(await registry().json({ subject: 'out-value', schema, references }), 'out')
     await out.producer().send({ value: { total: 1, absent: undefined } })
-    expect(() => out.encode({ value: { total: Number.NaN } })).to.throw('#/total')
+    expect(() => out.encode({ value: { total: 'a' } })).to.throw('#/total')
+    expect(() => out.encode({ value: { total: Number.NaN } })).to.throw('total: JSON has no NaN')
     await at.send('out', [
       ['plain', { total: 2 }],
       ['bad', { total: -1 }],

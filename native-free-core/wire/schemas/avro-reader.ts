@@ -1,10 +1,13 @@
 /**
  * Reads Avro values. A union gives its branch's value, a long beyond 2^53 a bigint, and a logical type its base type.
+ * avro-branches.ts describes the values of branches that look alike.
  * Runs on: every thread, and browsers. Touches: the bytes it is given.
  */
 import { decodeUtf8 } from '#core/base/bytes/utf8.js'
+import { setSpelling } from '#core/base/text/spellings.js'
+import { hasChoice, hasLookalike, hasTwin, looksLikeRecord } from './avro-branches.js'
 import { AvroCursor } from './avro-cursor.js'
-import { defaultOf, defaultSymbolOf, matchOf, writtenFieldsOf } from './avro-resolution.js'
+import { defaultOf, defaultSymbolOf, matchOf, scalarBranchOf, textOfType, writtenFieldsOf } from './avro-resolution.js'
 import type { AvroField, AvroType } from './avro-schema.js'
 import { setOwn } from './schema-json.js'
 import { SchemaProblem } from './schema-problem.js'
@@ -19,13 +22,21 @@ const floatView = new DataView(new ArrayBuffer(8))
 
 export class AvroReader extends AvroCursor {
   private readonly plans = new WeakMap<AvroType, WeakMap<AvroType, FieldPlan>>()
+  /** The branch of the value that was just read, if a writer would choose another. Its holder takes it. */
+  private branch: string | undefined
 
   /** Reads bytes[start, end) as the reader's type, which may be the writer's. Throws SchemaProblem. */
   read(writer: AvroType, reader: AvroType, bytes: Uint8Array, start = 0, end = bytes.length): unknown {
     this.begin(bytes, start, end)
+    this.branch = undefined
     const value = this.value(writer, reader, 0)
     this.finish()
-    return value
+    return this.branch === undefined ? value : this.rootInBranch(this.branch, value)
+  }
+
+  /** Converts a whole value that has no holder to remember its branch. */
+  protected rootInBranch($type: string, $value: unknown): unknown {
+    return { $type, $value }
   }
 
   /** Converts the value of `bytes` or `fixed`. */
@@ -37,7 +48,28 @@ export class AvroReader extends AvroCursor {
     this.step(depth)
     const writer = written.kind === 'union' ? this.choice(written.members) : written
     const reader = written === wanted ? writer : matchOf(wanted, writer)
-    switch (reader?.kind) {
+    if (reader === undefined)
+      throw new SchemaProblem(`it was written as ${textOfType(writer)}, which can't be read as ${textOfType(wanted)}`)
+    if (!hasChoice(wanted)) return this.content(writer, reader, depth)
+    if (reader.kind === 'record')
+      return this.record(writer, reader, depth + 1, hasLookalike(wanted, reader) ? { $type: reader.name } : {})
+    const value = this.content(writer, reader, depth)
+    if (hasTwin(wanted, reader, value)) return { $type: reader.name, $value: value }
+    const isMistaken =
+      reader.kind === 'map'
+        ? looksLikeRecord(wanted, value as object)
+        : reader.kind !== 'array' && scalarBranchOf(wanted, value) !== reader
+    if (isMistaken) this.branch = reader.name
+    return value
+  }
+
+  private keepBranch(holder: object, key: string | number, value: unknown): void {
+    setSpelling(holder, key, { value, branch: this.branch! })
+    this.branch = undefined
+  }
+
+  private content(writer: AvroType, reader: AvroType, depth: number): unknown {
+    switch (reader.kind) {
       case 'string':
         return decodeUtf8(this.bytes, this.text(), this.position)
       case 'int':
@@ -48,7 +80,7 @@ export class AvroReader extends AvroCursor {
       case 'double':
         return writer.kind === 'double' ? this.float(8) : writer.kind === 'float' ? this.float(4) : this.long()
       case 'record':
-        return this.record(writer, reader, depth + 1)
+        return this.record(writer, reader, depth + 1, {})
       case 'null':
         return null
       case 'boolean':
@@ -64,9 +96,8 @@ export class AvroReader extends AvroCursor {
       case 'map':
         return this.items(writer, reader, depth + 1)
       case 'union':
-      case undefined:
       default:
-        throw new SchemaProblem(`it was written as ${writer.name}, which can't be read as ${wanted.name}`)
+        throw new SchemaProblem("a union can't contain a union")
     }
   }
 
@@ -104,20 +135,21 @@ export class AvroReader extends AvroCursor {
       const item = this.value(writer.members[0]!, reader.members[0]!, depth)
       if (Array.isArray(items)) items.push(item)
       else setOwn(items, key, item)
+      if (this.branch !== undefined) this.keepBranch(items, Array.isArray(items) ? items.length - 1 : key, item)
     }
     return items
   }
 
-  private record(writer: AvroType, reader: AvroType, depth: number): unknown {
+  private record(writer: AvroType, reader: AvroType, depth: number, record: Record<string, unknown>): unknown {
     const plan = writer === reader ? undefined : this.planOf(writer, reader)
     const targets = plan?.targets ?? writer.fields
-    const record: Record<string, unknown> = {}
     for (let index = 0; index < targets.length; index++) {
       const { name, type } = writer.fields[index]!
       const target = targets[index]
       try {
         if (target === undefined) this.skip(type, depth)
         else setOwn(record, target.name, this.value(type, target.type, depth))
+        if (this.branch !== undefined) this.keepBranch(record, target!.name, record[target!.name])
       } catch (error) {
         throw SchemaProblem.within(error, name)
       }

@@ -3,6 +3,7 @@
  * Runs on: every thread, and browsers. Touches: nothing. Source: "Schema Resolution" in the Avro specification.
  */
 import { schemaLimits } from '#core/base/config/schema-limits.js'
+import { namedValue } from './avro-branches.js'
 import { type AvroField, type AvroType, shortNameOf } from './avro-schema.js'
 import { isObject } from './schema-json.js'
 
@@ -15,21 +16,48 @@ const promotions: Partial<Record<AvroType['kind'], readonly string[]>> = {
 }
 
 /** Returns the reader's type, or its branch, that takes the writer's. It doesn't look inside either. */
-export function matchOf(reader: AvroType, writer: AvroType): AvroType | undefined {
-  if (reader.kind !== 'union') return matches(reader, writer) ? reader : undefined
+export function matchOf(reader: AvroType, writer: AvroType, takes = keepsMeaning): AvroType | undefined {
+  if (reader.kind !== 'union') return takes(reader, writer) ? reader : undefined
   const { members } = reader
   return (
-    members.find((one) => one.name === writer.name && matches(one, writer)) ??
-    members.find((one) => matches(one, writer))
+    members.find((one) => one.name === writer.name && takes(one, writer)) ?? members.find((one) => takes(one, writer))
   )
 }
 
-function matches(reader: AvroType, writer: AvroType): boolean {
+/** With another unit, the same bytes would mean another time or amount. */
+function keepsMeaning(reader: AvroType, writer: AvroType): boolean {
+  if (!matches(reader, writer)) return false
+  const [unit, writtenUnit] = [unitOf(reader), unitOf(writer)]
+  if (unit === undefined || writtenUnit === undefined)
+    return unit === writtenUnit || (reader.kind !== 'string' && writer.kind !== 'string')
+  return unit === writtenUnit
+}
+
+const units = new WeakMap<AvroType, string | undefined>()
+
+/** Returns undefined unless the type is a time or a decimal. */
+function unitOf(type: AvroType): string | undefined {
+  const { logicalType } = type.json
+  if (typeof logicalType !== 'string' || type.kind === 'string') return undefined
+  if (!units.has(type)) {
+    const unit = /^(?:local-)?(date|big-decimal|time(?:stamp)?-(?:millis|micros|nanos))$/.exec(logicalType)?.[1]
+    units.set(type, unit ?? scaleOf(type)?.toString())
+  }
+  return units.get(type)
+}
+
+/** Describes a type in a message about two that don't match. */
+export function textOfType(type: AvroType): string {
+  const { kind, name, members, sizeBytes, json } = type
+  if (kind === 'union') return `[${members.map(textOfType).join(', ')}]`
+  const unit = scaleOf(type) === undefined ? ` (${String(json['logicalType'])})` : ` with scale ${scaleOf(type)}`
+  return `${name}${kind === 'fixed' ? ` of ${sizeBytes} bytes` : ''}${unitOf(type) === undefined ? '' : unit}`
+}
+
+/** The specification's own rule, which ignores logical types. */
+export function matches(reader: AvroType, writer: AvroType): boolean {
   if (reader.kind !== writer.kind) return promotions[writer.kind]?.includes(reader.kind) === true
   if (reader.sizeBytes !== writer.sizeBytes) return false
-  // The same bytes would mean another number.
-  const [scale, writtenScale] = [scaleOf(reader), scaleOf(writer)]
-  if (scale !== undefined && writtenScale !== undefined && scale !== writtenScale) return false
   const { name } = writer
   return reader.name === name || shortNameOf(reader.name) === shortNameOf(name) || reader.aliases.includes(name)
 }
@@ -66,7 +94,11 @@ function valueOf(type: AvroType, json: unknown, depth: number, budget: { steps: 
   const objectOf = (entries: [string, unknown][]): unknown =>
     entries.some(([, value]) => value === undefined) ? undefined : Object.fromEntries(entries)
   const { kind, members, fields } = type
-  if (kind === 'union') return members.map((one) => inner(one, json)).find((value) => value !== undefined)
+  if (kind === 'union') {
+    const values = members.map((one) => inner(one, json))
+    const index = values.findIndex((value) => value !== undefined)
+    return index < 0 ? undefined : namedValue(type, members[index]!, values[index])
+  }
   if (kind === 'array' && Array.isArray(json)) {
     const items = json.map((item) => inner(members[0]!, item))
     return items.includes(undefined) ? undefined : items
@@ -88,12 +120,34 @@ function scalarOf({ kind }: AvroType, json: unknown): unknown {
   return (kind === 'float' || kind === 'double') && isNumber ? Number(json) : json
 }
 
+/** Returns the first of the branches that change the value least. */
+export function scalarBranchOf({ members }: AvroType, value: unknown): AvroType | undefined {
+  let best: AvroType | undefined
+  for (const one of members) {
+    if (fitsScalar(one, value) && (best === undefined || lossOf(one, value) < lossOf(best, value))) best = one
+  }
+  return best
+}
+
+function lossOf({ kind }: AvroType, value: unknown): number {
+  if (kind === 'float') return Math.fround(Number(value)) === value ? 0 : 2
+  if (kind === 'double') return Number(typeof value === 'bigint')
+  return Number(Object.is(value, -0))
+}
+
 /** Returns false for every type that has members or fields. */
 export function fitsScalar({ kind, symbols, sizeBytes }: AvroType, value: unknown): boolean {
   if (typeof value === 'string') return kind === 'string' || symbols.includes(value)
-  if (typeof value === 'bigint') return kind === 'long' && BigInt.asIntN(64, value) === value
+  if (typeof value === 'bigint' && kind === 'long') return BigInt.asIntN(64, value) === value
+  // These two are numbers of JSON that a double rounds. Rounding is what the type asks for, but overflow is not.
+  if (typeof value === 'bigint' || value instanceof Number)
+    return Number.isFinite(Number(value)) && fitsFloat(kind, Number(value))
   if (value instanceof Uint8Array) return kind === 'bytes' || (kind === 'fixed' && value.length === sizeBytes)
   if (typeof value !== 'number') return value === null ? kind === 'null' : kind === 'boolean' && typeof value === kind
   if (kind === 'int') return (value | 0) === value
-  return kind === 'long' ? Number.isSafeInteger(value) : kind === 'float' || kind === 'double'
+  return kind === 'long' ? Number.isSafeInteger(value) : fitsFloat(kind, value)
+}
+
+function fitsFloat(kind: AvroType['kind'], value: number): boolean {
+  return kind === 'double' || (kind === 'float' && Number.isFinite(Math.fround(value)) === Number.isFinite(value))
 }

@@ -2,7 +2,7 @@
  * Parses an Avro schema into a graph of types. Schemas come from clients, so they are interpreted and never compiled.
  * Runs on: every thread, and browsers. Touches: nothing. Source: the Avro specification, 1.12.
  */
-import { isObject, type JsonObject, parseSchemaJson } from './schema-json.js'
+import { isObject, type JsonObject, parseSchemaJson, withoutComments } from './schema-json.js'
 import { SchemaProblem, shownValue } from './schema-problem.js'
 
 const primitives = ['null', 'boolean', 'int', 'long', 'float', 'double', 'bytes', 'string'] as const
@@ -59,7 +59,7 @@ class AvroParser {
   /** A text may repeat a definition of its references, as serializers that inline them do. */
   parse(text: string): AvroType {
     this.ownNames.clear()
-    return this.type(parseSchemaJson(text), '')
+    return this.type(parseSchemaJson(withoutComments(text)), '')
   }
 
   private type(written: unknown, namespace: string): AvroType {

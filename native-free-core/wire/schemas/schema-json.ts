@@ -20,7 +20,7 @@ export function parseSchemaJson(text: string): unknown {
   try {
     JSON.parse(text)
   } catch (error) {
-    throw new SchemaProblem(`it isn't JSON: ${error instanceof Error ? error.message : ''}`)
+    throw new SchemaProblem(`it isn't JSON: ${reasonOf(text, error instanceof Error ? error.message : '')}`)
   }
   let depth = 0
   const marked = text.replace(jsonTokens, (token) => {
@@ -33,6 +33,29 @@ export function parseSchemaJson(text: string): unknown {
   if (marked === text) return JSON.parse(text)
   return JSON.parse(marked, (_key, value: unknown) =>
     isObject(value) && typeof value[integerMark] === 'string' ? BigInt(value[integerMark]) : value,
+  )
+}
+
+/** Apache Avro's parser for Java allows comments. Spaces replace them, so that errors keep their lines. */
+export function withoutComments(text: string): string {
+  if (!/\/[/*]/.test(text)) return text
+  // An open string or comment takes the rest of the text, which keeps the time linear.
+  return text.replace(/"[^"\\]*(?:\\.[^"\\]*)*"?|\/\/[^\r\n]*|\/\*[^]*?(?:\*\/|$)/g, (token) =>
+    token.startsWith('//') || /^\/\*[^]*\*\/$/.test(token) ? token.replace(/[^\r\n]/g, ' ') : token,
+  )
+}
+
+function reasonOf(text: string, message: string): string {
+  const lineAt = (position: number): number => text.slice(0, position).split(/\r\n?|\n/).length
+  const plain = withoutComments(text)
+  if (plain !== text) {
+    let position = 0
+    while (plain[position] === text[position]) position++
+    return `line ${lineAt(position)} has a comment; remove it, or use "$comment"`
+  }
+  return message.replace(
+    / in JSON at position (\d+).*/,
+    (_all, position: string) => ` in line ${lineAt(Number(position))}`,
   )
 }
 

@@ -21,7 +21,10 @@ export class SchemaProblem extends Error {
 }
 
 export function shownValue(value: unknown): string {
-  if (typeof value === 'object' && value !== null) return Array.isArray(value) ? 'an array' : 'an object'
+  if (typeof value === 'number' || value instanceof Number) return String(value).slice(0, 100)
+  if (Array.isArray(value)) return 'an array'
+  if (value instanceof Date || value instanceof Set || value instanceof Map) return `a ${value.constructor.name}`
+  if (typeof value === 'object' && value !== null) return 'an object'
   if (value === undefined) return 'missing'
   return (typeof value === 'bigint' ? String(value) : (JSON.stringify(value) ?? typeof value)).slice(0, 100)
 }

@@ -2,6 +2,7 @@
  * Prints TypeScript types for the values of a schema. Its names and texts come from other people, and are escaped.
  * Runs on: main. Touches: nothing.
  */
+import { hasLookalike, hasTwin } from '#core/wire/schemas/avro-branches.js'
 import { type AvroType, parseAvro, shortNameOf } from '#core/wire/schemas/avro-schema.js'
 import { isObject, type JsonObject } from '#core/wire/schemas/schema-json.js'
 import type { RegisteredVersion } from '#src/tools/registry/registry-http.js'
@@ -53,7 +54,7 @@ export function avroTypes(version: Version, imports: Imports): string {
   const declarations = new Declarations()
   const typeOf = (type: AvroType): string => {
     const { kind, name, json, members, fields, symbols } = type
-    if (kind === 'union') return unionOf(members.map(typeOf))
+    if (kind === 'union') return unionOf(members.map((one) => branchOf(type, one)))
     if (kind === 'array') return arrayOf(typeOf(members[0]!))
     if (kind === 'map') return `{ [key: string]: ${typeOf(members[0]!)} }`
     // The codec returns a bigint only beyond 2^53, which these times don't reach.
@@ -63,6 +64,12 @@ export function avroTypes(version: Version, imports: Imports): string {
         ? unionOf(symbols.map((one) => JSON.stringify(one)))
         : objectOf(fields.map((one) => `${commentOf(one.json['doc'])}${keyOf(one.name)}: ${typeOf(one.type)}`))
     return scalars.get(kind) ?? declarations.nameOf(type, shortNameOf(name), json['doc'], body)
+  }
+  const branchOf = (union: AvroType, branch: AvroType): string => {
+    const [own, name] = [typeOf(branch), `$type: ${JSON.stringify(branch.name)}`]
+    if (branch.kind === 'record') return hasLookalike(union, branch) ? `({ ${name} } & ${own})` : own
+    const isNamed = [undefined, ...branch.symbols].some((symbol) => hasTwin(union, branch, symbol))
+    return isNamed ? `${own} | { ${name}; $value: ${own} }` : own
   }
   const { root } = parseAvro(version.schema, [...imports.values()])
   if (root.kind === 'record' || root.kind === 'enum') typeOf(root)

@@ -8,7 +8,7 @@ import { AvroWriter } from '#core/wire/schemas/avro-writer.js'
 import type { Codec } from '../codecs.js'
 import type { Locate } from './registry-http.js'
 import type { SchemaOptions } from './schema-types.js'
-import { type Imports, ownSchema, requirePrefix } from './subjects.js'
+import { framed, type Imports, ownSchema, requirePrefix } from './subjects.js'
 import { present, WriterSchemas } from './writer-schemas.js'
 
 function parse(text: string, imports: Imports): AvroType {
@@ -25,11 +25,16 @@ export async function avroCodec<Value>(locate: Locate, options: SchemaOptions): 
   if (prefix !== undefined) writers.addOwn(prefix, own!)
   return {
     prepare: writers.prepare,
-    encode: (value) => writer.write(own!, value, requirePrefix(prefix)),
+    encode(value) {
+      // Confluent's serializers write the schema "bytes" without a length.
+      if (own?.kind === 'bytes' && value instanceof Uint8Array) return framed(requirePrefix(prefix), value)
+      return writer.write(own!, value, requirePrefix(prefix))
+    },
     decode(given) {
       const bytes = present(given)
       const { schema, start } = writers.find(bytes)
-      return reader.read(schema, own ?? schema, bytes, start) as Value
+      if (schema.kind !== 'bytes') return reader.read(schema, own ?? schema, bytes, start) as Value
+      return reader.read(schema, own ?? schema, writer.write(schema, bytes.subarray(start))) as Value
     },
   }
 }

@@ -5,11 +5,13 @@
 import type * as validator from '@cfworker/json-schema'
 import { prefixBytesOf, schemaKeyAt } from '#core/wire/schemas/framing.js'
 import type { Codec } from '../codecs.js'
+import { parseJson } from '../json/parse-json.js'
+import { stringifyJson } from '../json/stringify-json.js'
 import type { Locate } from './registry-http.js'
 import type { SchemaOptions } from './schema-types.js'
 import { framed, type Imports, ownSchema, requirePrefix, usage } from './subjects.js'
 import { present } from './writer-schemas.js'
-import { adaptKeywords } from '#core/wire/schemas/json-keywords.js'
+import { adaptKeywords, dropStrayIds, keepingFirst } from '#core/wire/schemas/json-keywords.js'
 
 const encoder = new TextEncoder()
 const decoder = new TextDecoder('utf-8', { fatal: true })
@@ -29,11 +31,14 @@ async function checkerOf(text: string, imports: Imports): Promise<(value: unknow
   const dialect = String(root.$schema)
   const draft =
     (['2020-12', '2019-09'] as const).find((one) => dialect.includes(one)) ?? (dialect.includes('-04') ? '4' : '7')
-  const lookup = dereference(root)
+  const lookup = Object.create(null) as Record<string, validator.Schema | boolean>
+  dropStrayIds(root)
+  dereference(root, keepingFirst(lookup))
   for (const [name, imported] of new Map(imports.map((one) => [one.name, one.text]))) {
     // `$ref` knows it by the reference's name, whatever its own id is.
     const { $id: _$id, id: _id, ...schema } = JSON.parse(imported) as validator.Schema
-    dereference(schema, lookup, new URL(name, root.__absolute_uri__))
+    dropStrayIds(schema)
+    dereference(schema, keepingFirst(lookup), new URL(name, root.__absolute_uri__))
   }
   for (const schema of Object.values(lookup)) if (typeof schema === 'object') adaptKeywords(schema)
   return (value) => {
@@ -49,23 +54,20 @@ export async function jsonCodec<Value>(locate: Locate, options: SchemaOptions): 
   if (['parse', 'validate', '~run'].some((name) => typeof Object(options.schema)[name] === 'function'))
     throw usage("the schema is a library's object, not a JSON Schema", 'Convert it, as z.toJSONSchema(schema) does.')
   const { own: check, prefix } = await ownSchema(locate, 'JSON', options, checkerOf)
-  const parse = (text: string): Value => {
-    const value = JSON.parse(text) as Value
-    check?.(value)
-    return value
-  }
   return {
     encode(value) {
-      const text = JSON.stringify(value) as string | undefined
-      if (text === undefined) throw new Error(`JSON has no ${typeof value}`)
-      // Check what readers will get: a Date has become a string, and NaN has become null.
-      parse(text)
+      const text = stringifyJson(value)
+      // Check what readers will get: a Date has become a string.
+      check?.(JSON.parse(text))
       return framed(requirePrefix(prefix), encoder.encode(text))
     },
     decode(given) {
       const bytes = present(given)
       const key = schemaKeyAt(bytes, 0, bytes.length)
-      return parse(decoder.decode(key === undefined ? bytes : bytes.subarray(prefixBytesOf(key))))
+      const text = decoder.decode(key === undefined ? bytes : bytes.subarray(prefixBytesOf(key)))
+      // The validator knows no bigint, so it gets rounded numbers.
+      check?.(JSON.parse(text))
+      return parseJson(text) as Value
     },
   }
 }

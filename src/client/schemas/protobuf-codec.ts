@@ -9,15 +9,19 @@ import type { DescFile, DescMessage, Message } from '@bufbuild/protobuf'
 import type { FileDescriptorProto } from '@bufbuild/protobuf/wkt'
 import { messageIndexesAt, prefixOf } from '#core/wire/schemas/framing.js'
 import type { Codec } from '../codecs.js'
+import { checkMessage } from './protobuf-checks.js'
 import type { Locate } from './registry-http.js'
 import type { ProtobufOptions, SchemaReference } from './schema-types.js'
 import { framed, registered, requirePrefix, usage, type Version } from './subjects.js'
 import { present, WriterSchemas } from './writer-schemas.js'
 
-interface Runtime extends Pick<typeof protobuf, 'create' | 'fromBinary' | 'toBinary'> {
+interface Runtime extends Pick<typeof protobuf, 'create' | 'toBinary'> {
+  readonly read: (type: DescMessage, bytes: Uint8Array) => Message
   readonly textOf: (file: FileDescriptorProto) => string
   readonly fileOf: (text: string) => FileDescriptorProto
 }
+
+const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
 
 /** Every registry has these files. */
 const builtIn = /^(google\/protobuf|google\/type|confluent)\//
@@ -27,11 +31,36 @@ async function loadRuntime(): Promise<Runtime> {
   try {
     const { create, fromBinary, toBinary } = await import('@bufbuild/protobuf')
     const { FileDescriptorProtoSchema } = await import('@bufbuild/protobuf/wkt')
-    const { base64Decode, base64Encode } = await import('@bufbuild/protobuf/wire')
+    const { base64Decode, base64Encode, configureTextEncoding, getTextEncoding } = await import(
+      '@bufbuild/protobuf/wire'
+    )
+    let protoCount = 0
+    const decodeUtf8 = (bytes: Uint8Array): string => {
+      const text = decoder.decode(bytes)
+      if (text === '__proto__') protoCount++
+      return text
+    }
+    // The runtime's own decoder drops a leading U+FEFF, and may replace what isn't UTF-8. It has only a global setting.
+    const parse = (type: DescMessage, bytes: Uint8Array): Message => {
+      const own = getTextEncoding()
+      protoCount = 0
+      configureTextEncoding({ ...own, decodeUtf8 })
+      try {
+        return fromBinary(type, bytes)
+      } finally {
+        configureTextEncoding(own)
+      }
+    }
     return {
       create,
-      fromBinary,
       toBinary,
+      read(type, bytes) {
+        const message = parse(type, bytes)
+        const readCount = protoCount
+        if (readCount > 0) parse(type, toBinary(type, message))
+        if (protoCount < readCount) throw new Error("a map has the key __proto__, which Protobuf's runtime loses")
+        return message
+      },
       textOf: (file) => base64Encode(toBinary(FileDescriptorProtoSchema, file)),
       fileOf: (text) => fromBinary(FileDescriptorProtoSchema, base64Decode(text)),
     }
@@ -61,7 +90,7 @@ export async function protobufCodec<Value>(locate: Locate, options: ProtobufOpti
     throw usage("protobuf() needs a message's descriptor", 'Use { schema: OrderSchema }, from protoc-gen-es 2.')
   }
   const type = options.schema as DescMessage
-  const { create, fromBinary, toBinary, textOf, fileOf } = await loadRuntime()
+  const { create, read, toBinary, textOf, fileOf } = await loadRuntime()
   const versions = new Map<string, number>()
   /** As in Confluent's serializers, an imported file's subject is its name. */
   const register = async (file: DescFile, subject: string): Promise<Version> => {
@@ -85,6 +114,7 @@ export async function protobufCodec<Value>(locate: Locate, options: ProtobufOpti
     encode(value) {
       const isObject = typeof value === 'object' && value !== null
       requireType(isObject ? ((value as Partial<Message>).$typeName ?? type.typeName) : String(value))
+      checkMessage(type, value)
       return framed(requirePrefix(prefix), toBinary(type, create(type, value as Message)))
     },
     decode(given) {
@@ -92,7 +122,7 @@ export async function protobufCodec<Value>(locate: Locate, options: ProtobufOpti
       const { schema, start } = writers.find(bytes)
       const { indexes, end } = messageIndexesAt(bytes, start, bytes.length)
       requireType(nameAt(schema, indexes))
-      return fromBinary(type, bytes.subarray(end)) as Value
+      return read(type, bytes.subarray(end)) as Value
     },
   }
 }

@@ -14,7 +14,9 @@ const write = (schema, value) => new AvroWriter().write(typeOf(schema), value)
 const read = (schema, bytes, reader = schema) => new AvroReader().read(typeOf(schema), typeOf(reader), bytes)
 const use = (method, schema, bytes) =>
   avroFormat.open(bundleOf('AVRO', schema))[method](Uint8Array.from(bytes), { start: 0, end: bytes.length })
-const problems = (reader, writer) => [...avroFormat.compare(bundleOf('AVRO', reader), bundleOf('AVRO', writer), false)]
+const problems = (reader, writer, isLenient = false) => [
+  ...avroFormat.compare(bundleOf('AVRO', reader), bundleOf('AVRO', writer), isLenient),
+]
 const decimal = (scale) => ({ type: 'bytes', logicalType: 'decimal', precision: 30, scale })
 
 describe('Avro', () => {
@@ -68,6 +70,73 @@ describe('Avro', () => {
     expect(() => write(union, { a: 1, b: 'x' })).to.throw('b: it is "x"; expected int')
   })
 
+  it('names the branch of records and symbols that look alike, and never guesses it', () => {
+    const suit = (name) => ({ type: 'enum', name, symbols: ['A', name] })
+    const events = ['shop.Paid', 'shop.Refunded'].map((name) => record(name, { order: 'long' }))
+    const union = [...events, record('Note', { order: 'string' }), suit('X'), suit('Y')]
+    for (const [bytes, value] of [
+      [[0, 14], { $type: 'shop.Paid', order: 7 }],
+      [[2, 14], { $type: 'shop.Refunded', order: 7 }],
+      [[4, 0], { order: '' }],
+      [[8, 0], { $type: 'Y', $value: 'A' }],
+      [[8, 2], 'Y'],
+    ]) {
+      expect(read(union, Uint8Array.from(bytes))).to.eql(value)
+      expect(use('json', union, bytes)).to.equal(JSON.stringify(value))
+      expect([...write(union, value)]).to.eql(bytes)
+    }
+    expect([...write(union, { $type: 'Refunded', order: 7 })]).to.eql([2, 14])
+    expect(() => write(union, { order: 7 })).to.throw('it fits shop.Paid and shop.Refunded; name its branch')
+    expect(() => write(union, 'A')).to.throw('it fits X and Y')
+    expect(() => write(union, { $type: 'Lost', order: 7 })).to.throw('$type: it is "Lost"; expected shop.Paid or')
+    expect([...write(record('A', { what: { type: events, default: { order: 7 } } }), {})]).to.eql([0, 14])
+  })
+
+  it('keeps plain values in the branches of other unions', () => {
+    const schema = record('A', { n: ['int', 'long', 'double'] })
+    const value: any = read(schema, Uint8Array.of(2, 10))
+    expect(value).to.eql({ n: 5 })
+    expect([...write(schema, value)]).to.eql([2, 10])
+    expect([...write(schema, Object.assign(value, { n: 6 }))]).to.eql([0, 12])
+  })
+
+  it('refuses a value that its type would change', () => {
+    expect(() => write('"float"', 1e300)).to.throw('expected float')
+    expect(() => write('"string"', '\ud800')).to.throw('half of a surrogate pair')
+    expect(() => write('"long"', 2 ** 60)).to.throw('must be a bigint')
+  })
+
+  it('reads no time or amount in another unit, and only the lenient policy calls that compatible', () => {
+    const of = (logicalType, type = 'long') => ({ type, logicalType })
+    const millis = of('timestamp-millis')
+    for (const [writer, reader] of [
+      [millis, of('timestamp-micros')],
+      [millis, ['null', of('timestamp-nanos')]],
+      [of('date', 'int'), millis],
+      [decimal(2), '"string"'],
+      ['"string"', decimal(2)],
+    ]) {
+      expect(problems(reader, writer).join()).to.include("can't be read as")
+      expect(problems(reader, writer, true)).to.eql([])
+      expect(() => read(writer, Uint8Array.of(0), reader)).to.throw("which can't be read as")
+    }
+    expect([...problems(millis, '"long"'), ...problems('"long"', millis)]).to.eql([])
+  })
+
+  it("takes comments, and a default that doesn't fit as long as no reader needs it", () => {
+    const flawed = orderWith({ note: { type: 'string', default: null, doc: 'http://a /* b */' } })
+    const commented = `// an order\r${JSON.stringify(flawed, null, 1).replace(',', ', /* "a\n */')} // end`
+    avroFormat.checkNew(bundleOf('AVRO', commented))
+    expect(avroFormat.parse(bundleOf('AVRO', commented))).to.eql(avroFormat.parse(bundleOf('AVRO', flawed)))
+    expect(problems(flawed, flawed)).to.eql([])
+    expect(problems(flawed, order).join()).to.include("its default doesn't fit string")
+    expect(problems(flawed, order, true)).to.eql([])
+  })
+
+  it('shows a whole value of bytes, which has no length', () => {
+    expect([use('json', '"bytes"', [2, 120]), use('json', decimal(2), [2, 120])]).to.eql(['"Ang="', '6.32'])
+  })
+
   it('gives decimals and floats as the numbers that were meant, and any key as a property', () => {
     const schema = record('A', { price: decimal(2), rate: 'float', map: { type: 'map', values: 'bytes' } })
     const value = {
@@ -101,7 +170,7 @@ describe('Avro', () => {
   it('says what is wrong with a schema, and where', () => {
     for (const [schema, message] of [
       [orderWith({ at: 'Address' }), 'at: the type "Address" is unknown'],
-      [orderWith({ n: { type: 'int', default: null } }), "shop.Order.n: the default is null, which doesn't fit"],
+      ['{\n"type": "int" /* open', 'in line 2'],
       [orderWith({ 'a-b': 'int' }), '"a-b" isn\'t a valid name'],
       [record('L', { next: 'L' }), 'L contains itself'],
       [['int', 'int'], '"int" occurs twice'],

@@ -69,6 +69,48 @@ describe('JSON Schema', () => {
     expect(() => check(schema, { format: 'a' })).to.throw('format: the type')
   })
 
+  it('runs the patterns of Java and of plain JavaScript with their meaning', () => {
+    for (const [pattern, fitting, other] of [
+      ['^[\\w-.]+$', 'a-.', ','],
+      ['^[+-\\d]$', '-', ','],
+      ['^\\[[a-z]+]$', '[a]', 'a'],
+      ['^{a{2}}\\é$', '{aa}é', '{a}é'],
+      ['\\A\\p{Alnum}[\\p{Punct}]\\Q.+\\E\\z', 'a-.+', 'a-a+'],
+    ]) {
+      check({ pattern }, fitting)
+      expect(() => check({ pattern }, other), pattern).to.throw('does not match')
+      expect(() => check({ patternProperties: { [pattern]: false } }, { [fitting]: 1 }), pattern).to.throw()
+    }
+  })
+
+  it("registers a pattern that only another language can run, and doesn't check values against it", () => {
+    for (const pattern of ['(?i)^a$', '^a++(?>b)$', '^[a-z&&[^b]]$', '(?P<n>a)', '\\h\\p{InGreek}']) {
+      jsonFormat.checkNew(bundleOf('JSON', { pattern }))
+      expect(() => check({ pattern }, 'a'), pattern).to.throw('that JavaScript can run')
+    }
+  })
+
+  it('takes id for an address only where it is one', () => {
+    const sample = { ...integer, example: { id: 'x1' } }
+    const same = { ...integer, $id: 'http://example.invalid/n' }
+    const old = { definitions: { n: { ...integer, id: 'n.json' } } }
+    for (const schema of [
+      open({ a: sample, b: sample }),
+      open({ a: sample }, { $id: 'urn:shop:order' }),
+      open({ b: same, a: same }),
+      open({ a: { id: 'a', allOf: [{ $ref: '#/definitions/n' }] } }, old),
+      open({ a: { $ref: 'n.json' } }, old),
+      open({ a: { ...integer, dependencies: { id: ['b'] } }, b: { dependencies: { id: ['b'] } } }),
+    ]) {
+      check(schema, { a: 1 })
+      expect(() => check(schema, { a: 'x' })).to.throw('a: the type')
+    }
+  })
+
+  it('names the line of a comment', () => {
+    expect(() => jsonFormat.parse(bundleOf('JSON', '{\n// a\n}'))).to.throw('line 2 has a comment; remove it')
+  })
+
   it('refuses schemas that could not be applied', () => {
     for (const [schema, message] of [
       [{ allOf: [{ $ref: '#' }] }, 'refers to itself'],

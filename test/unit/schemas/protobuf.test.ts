@@ -24,6 +24,7 @@ describe('Protobuf', () => {
       ['int32 a = 1;', 'int64 renamed = 1; string more = 2;'],
       ['string a = 1;', 'repeated bytes a = 1;'],
       ['int32 a = 1;', 'oneof o { int32 a = 1; }'],
+      ['', 'oneof o { bool a = 1; bool b = 2; }'],
       ['optional int32 a = 1; map<string, M> m = 2;', ''],
     ])
       expect(problems(one, other) + problems(other, one)).to.equal('')
@@ -65,6 +66,10 @@ describe('Protobuf', () => {
     expect(() => json('required bool a = 1;', '00')).to.throw('the required field a is missing')
   })
 
+  it('takes an option that only older releases of Protobuf know', () => {
+    expect(stored('option php_generic_services = true; message M {}').customOptions).to.include('php_generic')
+  })
+
   it('says what is wrong with a schema', () => {
     for (const [text, reason] of [
       ['message M { Other o = 1; }', 'M: the type "Other" is unknown'],
@@ -72,6 +77,7 @@ describe('Protobuf', () => {
       ['import "default";', 'imports itself'],
       ['message M { bool a = 0; }', 'a has the number 0'],
       ['message M {\n bool a = 1 }', 'line 2'],
+      ['message M { oneof o { optional .M m = 1; } }', 'the field m is in the oneof o; remove its "optional"'],
       ['enum E { A = 1; }', 'whose number is 0'],
       ['message M {'.repeat(999) + '}'.repeat(999), 'depth'],
     ])

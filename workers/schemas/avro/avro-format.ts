@@ -5,18 +5,26 @@
 import type { SchemaBundle } from '#core/frontend/workers/schema-messages.js'
 import { AvroCursor } from '#core/wire/schemas/avro-cursor.js'
 import { AvroReader } from '#core/wire/schemas/avro-reader.js'
-import { defaultOf, defaultSymbolOf, scaleOf } from '#core/wire/schemas/avro-resolution.js'
+import { defaultSymbolOf, scaleOf } from '#core/wire/schemas/avro-resolution.js'
 import { type AvroSchema, type AvroType, parseAvro, shortNameOf } from '#core/wire/schemas/avro-schema.js'
-import { jsonTokens, sortedJson } from '#core/wire/schemas/schema-json.js'
+import { jsonTokens, sortedJson, withoutComments } from '#core/wire/schemas/schema-json.js'
 import { SchemaProblem, shownValue } from '#core/wire/schemas/schema-problem.js'
 import type { Format } from '../format.js'
 import { decimalOf, jsonOf, shortFloat } from '../json-values.js'
 import { avroProblems } from './avro-compatibility.js'
 
+function binaryOf(type: AvroType, bytes: Uint8Array): unknown {
+  const scale = scaleOf(type)
+  return scale === undefined ? bytes : decimalOf(bytes, scale)
+}
+
 class JsonReader extends AvroReader {
   protected override binary(type: AvroType, bytes: Uint8Array): unknown {
-    const scale = scaleOf(type)
-    return scale === undefined ? bytes : decimalOf(bytes, scale)
+    return binaryOf(type, bytes)
+  }
+
+  protected override rootInBranch(_branch: string, value: unknown): unknown {
+    return value
   }
 
   protected override single(value: number): number {
@@ -31,7 +39,10 @@ export const avroFormat: Format = {
   parse(bundle) {
     const identity = sortedJson(normalOf(load(bundle).root, new Set()))
     // Clients expect {"type":"string"} back as "string".
-    return { identity, text: identity.startsWith('"') ? identity : bundle.text.match(jsonTokens)!.join('') }
+    return {
+      identity,
+      text: identity.startsWith('"') ? identity : withoutComments(bundle.text).match(jsonTokens)!.join(''),
+    }
   },
   checkNew(bundle) {
     const finite = new Map<AvroType, boolean>()
@@ -44,12 +55,15 @@ export const avroFormat: Format = {
       }
     }
   },
-  compare: (reader, writer) => avroProblems(load(reader).root, load(writer).root),
+  compare: (reader, writer, isLenient) => avroProblems(load(reader).root, load(writer).root, isLenient),
   open(bundle) {
     const { root } = load(bundle)
     // Confluent's serializers write the schema "bytes" without a length.
-    if (root.kind === 'bytes' && scaleOf(root) === undefined)
-      return { check: () => undefined, json: (bytes, { start, end }) => jsonOf(bytes.subarray(start, end)) }
+    if (root.kind === 'bytes')
+      return {
+        check: () => undefined,
+        json: (bytes, { start, end }) => jsonOf(binaryOf(root, bytes.subarray(start, end))),
+      }
     return {
       check: (bytes, { start, end }) => cursor.check(root, bytes, start, end),
       json: (bytes, { start, end }) => jsonOf(jsonReader.read(root, root, bytes, start, end)),
@@ -77,6 +91,7 @@ function normalOf(type: AvroType, seen: Set<AvroType>): unknown {
   return { ...json, name, namespace: undefined, aliases: aliases.toSorted(), fields: normalFields }
 }
 
+/** A field's default need not fit, as in Confluent's registry up to 8.1. Such a field counts as having none. */
 function checkNamed(type: AvroType): void {
   const names = [shortNameOf(type.name), ...type.symbols, ...type.fields.map(({ name }) => name)]
   const wrong = names.find((name) => !/^[\p{L}_][\p{L}\p{N}_]*$/u.test(name))
@@ -84,10 +99,6 @@ function checkNamed(type: AvroType): void {
     throw new SchemaProblem(`${shownValue(wrong)} isn't a valid name; use letters, digits and _, and no digit first`)
   if (type.kind === 'enum' && type.json['default'] !== undefined && defaultSymbolOf(type) === undefined)
     throw new SchemaProblem(`the default is ${shownValue(type.json['default'])}; expected one of the symbols`)
-  const field = type.fields.find((one) => one.json['default'] !== undefined && defaultOf(one) === undefined)
-  if (field === undefined) return
-  const what = `the default is ${shownValue(field.json['default'])}, which doesn't fit the type ${field.type.name}`
-  throw SchemaProblem.within(new SchemaProblem(what), field.name)
 }
 
 function requireFinite(type: AvroType, finite: Map<AvroType, boolean>): void {

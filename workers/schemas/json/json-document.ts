@@ -6,7 +6,7 @@ import { dereference, type OutputUnit, type Schema, type SchemaDraft, validate }
 import type { SchemaBundle } from '#core/frontend/workers/schema-messages.js'
 import { isObject } from '#core/wire/schemas/schema-json.js'
 import { SchemaProblem, shownValue } from '#core/wire/schemas/schema-problem.js'
-import { adaptKeywords } from '#core/wire/schemas/json-keywords.js'
+import { adaptKeywords, dropStrayIds, keepingFirst } from '#core/wire/schemas/json-keywords.js'
 
 export type Node = Schema | boolean
 
@@ -78,7 +78,13 @@ export class JsonDocument {
 
   private add(root: Node, name: string): string {
     const base = new URL(`https://${name}.invalid/`)
-    dereference(root, this.lookup, base)
+    dropStrayIds(root)
+    const own: Record<string, Node> = Object.create(null)
+    dereference(root, keepingFirst(own), base)
+    // Two files with one address could make a `$ref` lead to the wrong one.
+    const shared = Object.keys(own).find((uri) => uri in this.lookup && !uri.includes('#'))
+    if (shared !== undefined) throw new SchemaProblem(`two of its files have the id ${shownValue(shared)}; change one`)
+    Object.assign(this.lookup, own)
     return (isObject(root) && root.__absolute_uri__) || base.href
   }
 

@@ -3,6 +3,7 @@
  * Runs on: the schemas worker. Touches: nothing.
  */
 import type { OutputUnit } from '@cfworker/json-schema'
+import { isForeignPattern, isPattern } from '#core/wire/schemas/json-patterns.js'
 import { isObject, jsonTokens, parseSchemaJson, sortedJson } from '#core/wire/schemas/schema-json.js'
 import { SchemaProblem, shownValue } from '#core/wire/schemas/schema-problem.js'
 import type { Format, ValuePlace } from '../format.js'
@@ -25,16 +26,25 @@ const rules: readonly Rule[] = [
     'a number, or a boolean in draft 4',
     (value, draft) => typeof value === (draft === '4' ? 'boolean' : 'number'),
   ],
-  [['pattern'], 'a regular expression of JavaScript', isPattern],
-  [['patternProperties'], 'regular expressions of JavaScript', (value) => Object.keys(Object(value)).every(isPattern)],
   [['$dynamicRef', '$recursiveRef'], '"$ref" in its place', () => false],
 ]
+
+const patternRules = (expected: string, holds: (pattern: string) => boolean): Rule[] => [
+  [['pattern'], expected, (value) => typeof value === 'string' && holds(value)],
+  [['patternProperties'], `keys that are each ${expected}`, (value) => Object.keys(Object(value)).every(holds)],
+]
+/** A serializer checks values itself, so the registry also takes patterns that only its language can run. */
+const rulesToRegister = [
+  ...rules,
+  ...patternRules('a regular expression', (one) => isPattern(one) || isForeignPattern(one)),
+]
+const rulesToCheck = [...rules, ...patternRules('a regular expression that JavaScript can run', isPattern)]
 
 const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
 
 export const jsonFormat: Format = {
   parse: ({ text }) => ({ identity: sortedJson(parseSchemaJson(text)), text: text.match(jsonTokens)!.join('') }),
-  checkNew: (bundle) => void checked(new JsonDocument(bundle)),
+  checkNew: (bundle) => void checked(new JsonDocument(bundle), rulesToRegister),
   compare: (reader, writer, isLenient) =>
     new JsonComparison(new JsonDocument(reader), new JsonDocument(writer), isLenient).problems(),
   open(bundle) {
@@ -42,7 +52,7 @@ export const jsonFormat: Format = {
     return {
       check(bytes, place) {
         // The validator would pass over what it doesn't understand in an imported schema.
-        document ??= checked(new JsonDocument(bundle))
+        document ??= checked(new JsonDocument(bundle), rulesToCheck)
         const errors = document.errorsOf(read(bytes, place).value)
         if (errors.length > 0) throw problemOf(errors)
       },
@@ -73,7 +83,7 @@ function problemOf(errors: readonly OutputUnit[]): SchemaProblem {
   return new SchemaProblem(path === '' ? reason : `${path}: ${reason}`)
 }
 
-function checked(document: JsonDocument): JsonDocument {
+function checked(document: JsonDocument, applied: readonly Rule[]): JsonDocument {
   const ends = new Map<Node, boolean>()
   const requireEnd = (node: Node): void => {
     if (typeof node === 'boolean' || ends.get(node) === true) return
@@ -84,19 +94,11 @@ function checked(document: JsonDocument): JsonDocument {
   }
   for (const [schema, path] of document.paths) {
     for (const [keyword, value] of Object.entries<unknown>(schema)) {
-      const broken = rules.find(([keywords, , holds]) => keywords.includes(keyword) && !holds(value, document.draft))
+      const broken = applied.find(([keywords, , holds]) => keywords.includes(keyword) && !holds(value, document.draft))
       if (broken !== undefined)
         throw new SchemaProblem(`${path}: "${keyword}" is ${shownValue(value)}; expected ${broken[1]}`)
     }
     requireEnd(schema)
   }
   return document
-}
-
-function isPattern(value: unknown): boolean {
-  try {
-    return typeof value === 'string' && new RegExp(value, 'u').unicode
-  } catch {
-    return false
-  }
 }

@@ -2,6 +2,8 @@
  * Reads what protobufjs's parser leaves out of its result, from a text that it has accepted.
  * Runs on: the schemas worker. Touches: nothing.
  */
+import { SchemaProblem } from '#core/wire/schemas/schema-problem.js'
+
 export interface Outline {
   /** `proto2`, `proto3`, or an edition's year. */
   syntax: string
@@ -14,8 +16,25 @@ export interface Outline {
 
 const tokenPattern = /\/\/.*|\/\*[^]*?\*\/|"[^"\\]*(?:\\.[^"\\]*)*"|'[^'\\]*(?:\\.[^'\\]*)*'|[\w.+-]+|\S/g
 
+function tokensOf(text: string): string[] {
+  return (text.match(tokenPattern) ?? []).filter((token) => !/^\/[/*]/.test(token))
+}
+
+/** The parser would take such a label for a part of the type's name. */
+export function refuseLabelsInOneofs(text: string): void {
+  const tokens = tokensOf(text)
+  const oneofs: (string | undefined)[] = []
+  for (const [at, token] of tokens.entries()) {
+    if (token === '{') oneofs.push(tokens[at - 2] === 'oneof' ? tokens[at - 1] : undefined)
+    else if (token === '}') oneofs.pop()
+    const isLabel = /^(optional|required|repeated)$/.test(token) && /^[{};]$/.test(tokens[at - 1] ?? '')
+    if (isLabel && oneofs.at(-1) !== undefined && tokens[at + 2] !== '=')
+      throw new SchemaProblem(`the field ${tokens[at + 2]} is in the oneof ${oneofs.at(-1)}; remove its "${token}"`)
+  }
+}
+
 export function outlineOf(text: string): Outline {
-  const tokens = (text.match(tokenPattern) ?? []).filter((token) => !/^\/[/*]/.test(token))
+  const tokens = tokensOf(text)
   const outline: Outline = { syntax: 'proto2', imports: [], order: new Map(), defaults: new Map() }
   const scopes = ['']
   const quotedAt = (at: number): string =>

@@ -9,12 +9,13 @@ import { type FileDescriptorProto, FileDescriptorProtoSchema } from '@bufbuild/p
 import protobuf from 'protobufjs'
 import { isObject } from '#core/wire/schemas/schema-json.js'
 import { SchemaProblem } from '#core/wire/schemas/schema-problem.js'
-import { bytesOfLiteral, literalOfBytes, type Outline, outlineOf } from './outline.js'
+import { bytesOfLiteral, literalOfBytes, type Outline, outlineOf, refuseLabelsInOneofs } from './outline.js'
 
 const scalar = /^(double|float|bool|string|bytes|([us]?int|s?fixed)(32|64))$/
 
 /** Custom options are not in the descriptor, so they come as a text that identifies them. */
 export function parseProto(text: string): { readonly file: FileDescriptorProto; readonly customOptions: string } {
+  refuseLabelsInOneofs(text)
   const parsed = protobuf.parse(text, new protobuf.Root(), { keepCase: true })
   const builder = new DescriptorBuilder(outlineOf(text))
   const file = fromJson(FileDescriptorProtoSchema, builder.file(parsed))
@@ -138,7 +139,8 @@ class DescriptorBuilder {
     const options = new Map<string, JsonValue>()
     for (const [name, value] of lists.flatMap((list) => Object.entries(list))) {
       const isCustom = [name, ...(isObject(value) ? Object.keys(value) : [])].some((one) => one.includes('('))
-      if (isCustom) this.customOptions.push(JSON.stringify([owner, name, value]))
+      // Protobuf has removed the second from its descriptors, but older files have it.
+      if (isCustom || name === 'php_generic_services') this.customOptions.push(JSON.stringify([owner, name, value]))
       else if (name === 'targets') options.set(name, [options.get(name) ?? [], value].flat())
       else if (name !== 'default' && name !== 'json_name') options.set(name, value)
     }

@@ -20,7 +20,7 @@ export function* protobufProblems(readerFile: DescFile, writerFile: DescFile): G
     const [read, written] = [byNumber(reader), byNumber(writer)]
     for (const [number, field] of new Map([...written, ...read])) {
       const [target, source] = [read.get(number), written.get(number)]
-      const problem = presenceProblem(target, source) ?? (target && source && typeProblem(target, source))
+      const problem = presenceProblem(target, source, reader) ?? (target && source && typeProblem(target, source))
       if (problem !== undefined) yield `${writer.typeName}.${field.name} = ${number}: ${problem}`
       // An imported message may have changed with its reference.
       else if (source?.message && target?.message) pairs.set(source.message, target.message)
@@ -37,10 +37,19 @@ export function isRequired(field: DescField | undefined): boolean {
   return field?.presence === Presence.LEGACY_REQUIRED
 }
 
-function presenceProblem(reader: DescField | undefined, writer: DescField | undefined): string | undefined {
+function presenceProblem(
+  reader: DescField | undefined,
+  writer: DescField | undefined,
+  of: DescMessage,
+): string | undefined {
   if (isRequired(reader) && !isRequired(writer)) return 'the reader requires it, and the writer may leave it out'
   if (reader !== undefined || writer?.oneof === undefined) return undefined
-  return `the reader lacks it, and would take the oneof ${writer.oneof.name} for unset`
+  const { name, fields } = writer.oneof
+  // A reader that knows nothing of the oneof can't misread it.
+  const isKnown =
+    of.oneofs.some((one) => one.name === name) ||
+    of.fields.some((one) => fields.some(({ number }) => number === one.number))
+  return isKnown ? `the reader lacks it, and would take the oneof ${name} for unset` : undefined
 }
 
 function typeProblem(reader: DescField, writer: DescField): string | undefined {
