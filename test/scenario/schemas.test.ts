@@ -72,6 +72,27 @@ describe('the schema registry', () => {
     ])
   })
 
+  it('sends old Java clients only the fields that they know', async () => {
+    const fieldsOf = async (path: string, schema?: string, more = {}): Promise<string> => {
+      const request = schema === undefined ? {} : { method: 'POST', body: JSON.stringify({ schema }) }
+      const answer = await fetch(registry.url + path, {
+        ...request,
+        headers: { 'user-agent': 'Java/1.8.0_292', ...more },
+      })
+      return Object.keys(await answer.json()).join()
+    }
+    const { id } = await registry.add('java', '"long"')
+    expect(await fieldsOf('/subjects/java/versions', '"long"')).to.equal('id')
+    expect(await fieldsOf('/subjects/java', '"long"')).to.equal('subject,version,id,schemaType,schema')
+    expect(await fieldsOf(`/schemas/ids/${id}`)).to.equal('schemaType,schema')
+    expect(await fieldsOf('/compatibility/subjects/java/versions/1', '"int"')).to.equal('is_compatible')
+    expect(await fieldsOf('/compatibility/subjects/java/versions/1?verbose=true', '"int"')).to.include('messages')
+    expect(await fieldsOf('/schemas/ids/9999')).to.equal('error_code,message')
+    expect(await fieldsOf('/subjects/java/versions?normalize=false', '"long"')).to.include('guid')
+    for (const more of [{ 'confluent-accept-unknown-properties': 'true' }, { 'user-agent': 'curl/8' }])
+      expect(await fieldsOf(`/schemas/ids/${id}`, undefined, more)).to.include('guid')
+  })
+
   it('applies each of the seven levels', async () => {
     const [fieldOf, ofInt] = [(type) => orderWith({ n: { type, default: 0 } }), orderWith({ m: 'int' })]
     for (const schema of [fieldOf('long'), order]) await registry.add('levels', schema)

@@ -2,7 +2,9 @@
  * `streambus schema`, `consume --decode` and `migrate --registry`.
  */
 import { execFileSync } from 'node:child_process'
+import { once } from 'node:events'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { createServer } from 'node:http'
 import { tmpdir } from 'node:os'
 import { resolve } from 'node:path'
 import { expect } from 'chai'
@@ -72,6 +74,39 @@ describe('commands for schemas', () => {
       )
   })
 
+  it('migrate asks for GUIDs, compares them, and sets one that an earlier copy has lost', async () => {
+    const target = new BareRegistry(own.broker.port)
+    const version = { subject: 'cloud', version: 1, id: 100_001, schema: textOf(record('Cloud')) }
+    let guid: string | undefined
+    const cloud = createServer(({ url, headers }, response) => {
+      const answer = {
+        '/subjects': ['cloud'],
+        '/subjects/cloud/versions': [1],
+        '/subjects/cloud/versions/1': { ...version, guid: headers['confluent-accept-unknown-properties'] && guid },
+      }[url.split('?')[0]]
+      response.writeHead(answer ? 200 : 404).end(JSON.stringify(answer ?? { message: 'not found' }))
+    })
+    await once(cloud.listen(0, '127.0.0.1'), 'listening')
+    const [source, empty] = await Promise.all([KafkaFixture.start(), KafkaFixture.start()])
+    try {
+      await run('topic create sales', 0, source)
+      const route = `--from ${source.broker.kafkaAddress} --registry http://127.0.0.1:${cloud.address().port}`
+      await run(`migrate copy ${route} --until-caught-up`)
+      const derived = (await target.ask('GET /schemas/ids/100001')).guid
+      guid = '0d1c2b3a-4f5e-6d7c-8b9a-a1b2c3d4e5f6'
+      expect(await run(`migrate verify ${route}`, 1)).to.include(`its GUID is ${guid}, but ${derived} in the target`)
+      for (const fixture of [own, empty]) {
+        await run(`migrate copy ${route} --until-caught-up`, 0, fixture)
+        await run(`migrate verify ${route}`, 0, fixture)
+        for (const one of [guid, derived])
+          expect(await new BareRegistry(fixture.broker.port).ask(`GET /schemas/guids/${one}`)).to.include({ guid })
+      }
+    } finally {
+      cloud.close()
+      await Promise.all([source.broker.close(), empty.broker.close()])
+    }
+  })
+
   it('check fails with the reason, and reads a file as Windows saves it', async () => {
     const windows = saved('order.json', `\uFEFF${JSON.stringify(order, null, 2).replaceAll('\n', '\r\n')}`, 'utf16le')
     expect(await run(`schema check sales ${windows}`)).to.include('nothing was compared')
@@ -88,6 +123,7 @@ describe('commands for schemas', () => {
     const doc = '*/ throw 1 /*'
     const avro = orderWith({
       next: ['null', 'Order'],
+      what: ['null', record('Paid'), record('Refunded')],
       tags: { type: 'array', items: ['null', { type: 'enum', name: 'other.Order', symbols: ['A'], doc }] },
     })
     const properties = {
@@ -100,7 +136,8 @@ describe('commands for schemas', () => {
     const types = (await run('schema types avro')) + (await run('schema types cart-value'))
     expect(types).not.to.include(doc)
     const uses = [
-      "export const one: Order = { id: 'a', total: 1, next: null, tags: ['A', null] }",
+      "export const one: Order = { id: 'a', total: 1, next: null, what: { $type: 'shop.Paid' }, tags: ['A', null] }",
+      "// @ts-expect-error\nexport const unnamed: Order['what'] = {}",
       "export const cart: CartValue = { 'a\"b': 1, lines: [{ n: null }] }",
       '// @ts-expect-error\nexport const wrong: CartValue = { lines: [{}] }',
     ]

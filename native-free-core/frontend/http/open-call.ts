@@ -18,6 +18,7 @@ import type { CallMetrics } from './http-metrics.js'
 import { safetyHeaders } from './browser-security.js'
 import { problemHeaders, problemText } from './problem.js'
 import type { RecordFormats } from './record-formats.js'
+import { mayBeOldJava } from './registry/old-java-clients.js'
 import { bodyTooLarge, requestEnded } from './request-body.js'
 import type { Route } from './route.js'
 import { beginSse } from './sse.js'
@@ -246,7 +247,7 @@ export class OpenCall extends HttpCaller implements Call, ExchangeListener {
     const problem = problemText(error, status, elsewhere)
     if (elsewhere !== undefined) this.sendAway()
     if (isRegistryPath(this.path) && !this.isStreaming) {
-      const [code, text] = registryProblemOf(error, status)
+      const [code, text] = registryProblemOf(error, status, mayBeOldJava(this) ? {} : { name: error.name })
       return this.answer(code, { ...problemHeaders(code), 'content-type': registryType, ...headers }, text)
     }
     if (!this.isStreaming) return this.answer(status, { ...problemHeaders(status), ...headers }, `${problem}\n`)

@@ -125,7 +125,7 @@ export class OfferedSchema {
     } as const
     for (let attempt = 0; attempt < maxAttempts; attempt++) {
       const known = this.among(this.state.liveVersions(subject).filter(isAsked))
-      if (known !== undefined) return known
+      if (known !== undefined && !this.bringsGuid(known.id)) return known
       const basis = this.basis()
       await this.requireAllowed()
       const added = await this.registry.change<VersionRow | undefined>(this.caller, action, (state) =>
@@ -134,6 +134,14 @@ export class OfferedSchema {
       if (added !== undefined) return added
     }
     throw new StreamBusError('THROTTLING_QUOTA_EXCEEDED', `other clients keep changing ${subject}`)
+  }
+
+  /** Whether it is an import with the original GUID of a schema that has got one of ours. */
+  private bringsGuid(id: number): boolean {
+    const { guid, subject } = this.offer
+    const present = this.state.schema(id)?.guid
+    if (guid === undefined || guid === present || this.state.settingsOf(subject).mode !== 'IMPORT') return false
+    return present === guidOf(this.draft.fingerprint)
   }
 
   private basis(): string {
@@ -185,12 +193,14 @@ export class OfferedSchema {
       throw refuse(`Version ${version} of ${subject} has another id.`)
     const taken = [id, guid].find((key) => (state.schema(key) ?? draft).fingerprint !== draft.fingerprint)
     if (taken !== undefined) throw refuse(`The id ${taken} belongs to another schema. Import into an empty registry.`)
+    if (this.bringsGuid(id) && state.version({ subject, version }) !== undefined)
+      return { result: state.version({ subject, version })!, put: [{ ...state.schema(id)!, guid }] }
     const row: VersionRow = { kind: 'version', subject, version, id, by: this.caller.principal.name }
     const rows: RegistryRow[] = [
       { ...draft, id, guid },
       { kind: 'counter', nextId: Math.max(state.nextId, id + 1) },
     ]
-    return { result: row, put: state.schema(id) === undefined ? [...rows, row] : [row] }
+    return { result: row, put: state.schema(id) === undefined || this.bringsGuid(id) ? [...rows, row] : [row] }
   }
 }
 

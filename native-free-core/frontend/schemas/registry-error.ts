@@ -37,13 +37,14 @@ export function isRegistryPath(path: string): boolean {
   return path.startsWith('/v1/registry')
 }
 
-/** Returns the status and the body for any error on the registry's routes. */
+/** Returns the status and the body for any error on the registry's routes. `more` has fields that Confluent's lack. */
 export function registryProblemOf(
   error: StreamBusError & { readonly registryCode?: number },
   status: number,
+  more: object,
 ): [number, string] {
-  const { registryCode, name, remedy } = error
+  const { registryCode, remedy } = error
   const code = registryCode ?? (status === 403 ? 40301 : status)
   const message = registryCode === undefined ? `${error.message.replace(/\.$/, '')}. ${remedy}` : error.message
-  return [Number(String(code).slice(0, 3)), `${JSON.stringify({ error_code: code, message, name })}\n`]
+  return [Number(String(code).slice(0, 3)), `${JSON.stringify({ error_code: code, message, ...more })}\n`]
 }

@@ -3,7 +3,7 @@
  * Runs on: main. Touches: nothing.
  */
 import { schemaLimits } from '#core/base/config/schema-limits.js'
-import type { SchemaKey } from '#core/wire/schemas/framing.js'
+import { guidOf, type SchemaKey } from '#core/wire/schemas/framing.js'
 import {
   type Reference,
   type RegistryChange,
@@ -35,7 +35,7 @@ export class RegistryState {
   sizeBytes = 0
   private readonly bySubject = new Index<string, VersionRow>()
   private readonly byId = new Index<number, VersionRow>()
-  /** By id, GUID and fingerprint. */
+  /** By id, GUID and fingerprint. The GUID that we would derive counts too, because an import may have replaced it. */
   private readonly schemas = new Index<SchemaKey, SchemaRow>()
   private readonly referrers = new Index<string, SchemaRow>()
 
@@ -108,7 +108,8 @@ export class RegistryState {
       this.bySubject.update(row.subject, row, isPresent)
       this.byId.update(row.id, row, isPresent)
     } else if (row.kind === 'schema') {
-      for (const key of [row.id, row.guid, row.fingerprint]) this.schemas.update(key, row, isPresent)
+      for (const key of new Set([row.id, row.guid, guidOf(row.fingerprint), row.fingerprint]))
+        this.schemas.update(key, row, isPresent)
       for (const reference of row.references) this.referrers.update(placeKey(reference), row, isPresent)
     }
   }

@@ -24,13 +24,14 @@ export async function migrateSchemas(
   if (options.registry === undefined) return
   const [other, own] = [otherRegistry(options.registry, options.kafkaConfig), await ownRegistry(invocation)]
   const way = step === 'copy' ? step : 'compare'
-  const job = options.to === undefined ? new RegistryImport(other, own, way) : new RegistryImport(own, other, way)
+  const isInward = options.to === undefined
+  const job = new RegistryImport(isInward ? other : own, isInward ? own : other, way, isInward)
   const subjects = await job.subjects()
   notice(invocation, `Comparing the schemas of ${countOf(subjects.length, 'subject')} ...`)
   const bar = await startProgress({ title: 'Schemas', total: subjects.length, unit: 'subjects' })
   await job.run(subjects, (done) => bar.update(done)).finally(() => bar.end())
-  const { problems, missingCount, versionCount } = job
-  for (const problem of problems.slice(0, maxProblems)) notice(invocation, problem)
+  const { problems, otherGuids, missingCount, versionCount } = job
+  for (const problem of [...problems, ...otherGuids].slice(0, maxProblems)) notice(invocation, problem)
   if (problems.length > 0)
     throw new StreamBusError('MIGRATION_FAILED', `the schemas have ${countOf(problems.length, 'problem')}`, {
       remedy: 'See "Moving from another registry" in docs/using/schemas.md.',
@@ -39,6 +40,13 @@ export async function migrateSchemas(
     throw new StreamBusError('MIGRATION_FAILED', `the target's registry lacks ${countOf(missingCount, 'version')}`, {
       remedy: 'Run "migrate copy" or "migrate finish" with --registry.',
     })
+  if (otherGuids.length > 0) {
+    const what = `the target has another GUID for ${countOf(otherGuids.length, 'version')}`
+    const remedy = step === 'verify' ? 'Run "migrate copy" with --registry.' : 'Delete those versions with --permanent.'
+    if (isInward && step !== 'plan') throw new StreamBusError('MIGRATION_FAILED', what, { remedy })
+    const effect = isInward ? 'The copy sets them.' : "Records with a GUID in a header can't be decoded there."
+    notice(invocation, `Schemas: ${what}. ${effect}`)
+  }
   const all = `${countOf(versionCount, 'version')} in ${countOf(subjects.length, 'subject')}`
   notice(invocation, `Schemas: ${all}, ${missingCount} ${step === 'copy' ? 'newly copied' : 'to be copied'}.`)
 }

@@ -11,6 +11,8 @@ export interface RegisteredVersion {
   readonly subject: string
   readonly version: number
   readonly id: number
+  /** Confluent's registry has it from 8.0 on. */
+  readonly guid?: string
   readonly schema: string
   /** Other registries leave it out for Avro. */
   readonly schemaType?: SchemaType
@@ -80,6 +82,8 @@ export class RegistryHttp {
       const request = (this.url.startsWith('https:') ? httpsRequest : httpRequest)(this.url + path, options, resolve)
       request
         .setHeader('content-type', 'application/vnd.schemaregistry.v1+json')
+        // Without it, Confluent Cloud leaves out the GUID.
+        .setHeader('confluent-accept-unknown-properties', 'true')
         .on('error', reject)
         .end(JSON.stringify(body))
     })

@@ -15,16 +15,21 @@ export class RegistryImport {
   /** The versions that the target lacked. */
   missingCount = 0
   readonly problems: string[] = []
+  /** The versions that have another GUID in the target, after the copy if there is one. */
+  readonly otherGuids: string[] = []
   private readonly source: RegistryHttp
   private readonly target: RegistryHttp
   private readonly way: 'compare' | 'copy'
+  private readonly setsGuids: boolean
   private readonly visits = new Map<string, Promise<void>>()
   /** The subjects that it has put into import mode. */
   private readonly importing = new Set<string>()
   /** Each version follows those that it refers to. */
   private readonly inOrder: Place[] = []
 
-  constructor(source: RegistryHttp, target: RegistryHttp, way: 'compare' | 'copy') {
+  /** Only our registry takes a GUID from an import. */
+  constructor(source: RegistryHttp, target: RegistryHttp, way: 'compare' | 'copy', setsGuids: boolean) {
+    this.setsGuids = setsGuids
     this.source = source
     this.target = target
     this.way = way
@@ -66,7 +71,14 @@ export class RegistryImport {
       const present = await this.target.find<RegisteredVersion>(path)
       const conflict = await this.conflictOf(wanted, present)
       if (conflict !== undefined) return void this.problems.push(`${where}: ${conflict}`)
-      if (present === undefined) await this.add(wanted)
+      const hasOtherGuid = ({ guid }: RegisteredVersion): boolean =>
+        wanted.guid !== undefined && wanted.guid.toLowerCase() !== guid?.toLowerCase()
+      if (present === undefined) this.missingCount++
+      const isAdded = this.way === 'copy' && (present === undefined || (this.setsGuids && hasOtherGuid(present)))
+      if (isAdded) await this.add(wanted)
+      const result = isAdded && wanted.guid !== undefined ? await this.target.find<RegisteredVersion>(path) : present
+      if (result !== undefined && hasOtherGuid(result))
+        this.otherGuids.push(`${where}: its GUID is ${wanted.guid}, but ${result.guid ?? 'missing'} in the target`)
       this.inOrder.push({ subject, version })
     }
     if (!this.visits.has(path)) this.versionCount = this.visits.set(path, this.noting(where, compare)).size
@@ -95,8 +107,6 @@ export class RegistryImport {
 
   private async add(wanted: RegisteredVersion): Promise<void> {
     const { subject } = wanted
-    this.missingCount++
-    if (this.way === 'compare') return
     if (!this.importing.has(subject))
       await this.target.send('PUT', `${modePath(subject)}?force=true`, { mode: 'IMPORT' })
     this.importing.add(subject)

@@ -14,6 +14,7 @@ import type { Action, Registry } from '../../schemas/registry.js'
 import { type Selection, selected } from '../../schemas/subjects.js'
 import type { Call } from '../call.js'
 import { shown } from '../problem.js'
+import { mayBeOldJava } from './old-java-clients.js'
 
 type SchemaDocument = JsonObject & { readonly schema: string }
 
@@ -90,7 +91,7 @@ export class RegistryCall {
 
   schemaDocument({ guid, type, text, descriptor = text, references, metadata }: SchemaRow): SchemaDocument {
     return {
-      guid,
+      ...(!mayBeOldJava(this.call) && { guid }),
       schemaType: type,
       ...(references.length > 0 && { references }),
       ...(metadata !== undefined && { metadata: JSON.parse(metadata) }),
@@ -106,7 +107,13 @@ export class RegistryCall {
 
   versionDocument(row: VersionRow): SchemaDocument {
     const { subject, version, id, isDeleted: deleted } = row
-    return { subject, version, id, deleted, ...this.schemaDocument(this.schemaOf(row)) }
+    return {
+      subject,
+      version,
+      id,
+      ...(!mayBeOldJava(this.call) && { deleted }),
+      ...this.schemaDocument(this.schemaOf(row)),
+    }
   }
 
   offered(): Promise<OfferedSchema> {
@@ -128,7 +135,10 @@ export class RegistryCall {
       references: referencesOf(references ?? []),
       metadata: isEmpty(metadata) ? undefined : metadataOf(metadata),
       id: chosenId,
-      guid: chosenId !== undefined && typeof guid === 'string' && /^[\da-f-]{36}$/.test(guid) ? guid : undefined,
+      guid:
+        chosenId !== undefined && typeof guid === 'string' && /^[\da-f-]{36}$/i.test(guid)
+          ? guid.toLowerCase()
+          : undefined,
       version: numberOf('version', version),
     })
   }

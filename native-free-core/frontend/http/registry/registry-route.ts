@@ -22,6 +22,8 @@ const fields = {
   permanent: flag('delete for good what is soft deleted.'),
   defaultToGlobal: flag("fall back on the registry's own setting."),
   force: flag('allow IMPORT although there are schemas.'),
+  normalize: flag('accepted, because schemas are always compared in their normal form.'),
+  verbose: flag("give `messages` to Confluent's Java client too."),
   format: { type: 'string', description: "`serialized`: a Protobuf schema's descriptor in base64." },
   subjectPrefix: { type: 'string', description: 'Only subjects that begin with this.' },
   from: { type: 'string', description: 'The version to compare with. The default is the one before.' },

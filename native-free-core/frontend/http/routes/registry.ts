@@ -7,6 +7,7 @@ import { schemaTypes, type VersionRow } from '#core/wire/schemas/registry-rows.j
 import { registryError } from '../../schemas/registry-error.js'
 import { isLive } from '../../schemas/registry-state.js'
 import { permanentDeletion, selected, softDeletion } from '../../schemas/subjects.js'
+import { mayBeOldJava } from '../registry/old-java-clients.js'
 import { type RegistryCall, versionOf } from '../registry/registry-call.js'
 import { type RouteRow, registryRoute } from '../registry/registry-route.js'
 import { settingsRows } from '../registry/settings-rows.js'
@@ -30,15 +31,15 @@ const rows: readonly RouteRow[] = [
     request: `POST ${versions}`,
     summary: 'Register a schema',
     right: 'write',
-    query: ['format'],
+    query: ['format', 'normalize'],
     body: `${body} An import adds \`id\` and \`version\`.`,
-    answer: async (request) => request.versionDocument(await (await request.offered()).register()),
+    answer: registerSchema,
   },
   {
     name: 'findSchema',
     request: 'POST /subjects/{subject}',
     summary: 'Find the version that has a schema',
-    query: ['deleted', 'format'],
+    query: ['deleted', 'format', 'normalize'],
     body,
     answer: findSchema,
   },
@@ -46,6 +47,7 @@ const rows: readonly RouteRow[] = [
     name: 'checkSchema',
     request: `POST /compatibility${versions}`,
     summary: 'Try a schema as the next version',
+    query: ['normalize', 'verbose'],
     body,
     answer: checkSchema,
   },
@@ -53,6 +55,7 @@ const rows: readonly RouteRow[] = [
     name: 'compareSchema',
     request: `POST /compatibility${versions}/{version}`,
     summary: 'Try a schema against one version',
+    query: ['normalize', 'verbose'],
     body,
     answer: checkSchema,
   },
@@ -198,6 +201,11 @@ async function listReferrers(request: RegistryCall): Promise<number[]> {
   return request.page(ids.filter((id) => request.state.usesOf(id).some(request.lists)).sort((a, b) => a - b))
 }
 
+async function registerSchema(request: RegistryCall): Promise<object> {
+  const row = await (await request.offered()).register()
+  return mayBeOldJava(request.call) ? { id: row.id } : request.versionDocument(row)
+}
+
 async function findSchema(request: RegistryCall): Promise<object> {
   const all = await request.versions()
   const offered = await request.offered()
@@ -213,7 +221,8 @@ async function checkSchema(request: RegistryCall): Promise<object> {
   const messages = await offered.problems(
     selection.version === undefined || isFirst ? undefined : selected(request.state, selection)[0],
   )
-  return { is_compatible: messages.length === 0, messages }
+  const hasMessages = !mayBeOldJava(request.call) || request.flag('verbose')
+  return { is_compatible: messages.length === 0, ...(hasMessages && { messages }) }
 }
 
 async function difference(request: RegistryCall): Promise<object> {
