@@ -28,10 +28,13 @@ export function dropStrayIds(root: unknown): void {
   const references: string[] = []
   const strays: { id?: unknown }[] = []
   const isDraft4 = isObject(root) && String(root['$schema']).includes('-04')
+  const isUrn = isObject(root) && /^[a-z]+:[^/]/i.test(String(root['$id']))
   const visit = (node: unknown, isSchema: boolean): void => {
     if (Array.isArray(node)) for (const item of node) visit(item, isSchema)
     if (!isObject(node)) return
     if (typeof node['$ref'] === 'string' && !node['$ref'].startsWith('#/')) references.push(node['$ref'])
+    // No address can be relative to a URN.
+    if (isUrn && typeof node['$id'] === 'string' && !/^(#|\w+:)/.test(node['$id'])) Reflect.deleteProperty(node, '$id')
     if (node !== root && 'id' in node && !(isSchema && isDraft4)) strays.push(node)
     for (const [key, value] of Object.entries(node)) {
       if (mapKeyword.test(key) && isObject(value)) visit(Object.values(value), isSchema)

@@ -26,8 +26,9 @@ export function unicodePattern(written: string): string {
   const pattern = written.replace(/\\(.)/gs, (escape: string, character: string) =>
     /[-_ !"#%&',:;<=>@`~]/.test(character) ? `\\x${character.charCodeAt(0).toString(16)}` : escape,
   )
-  // Java and POSIX have classes within classes, where the second `]` is no character.
-  if (isPattern(pattern) || /&&\[|\[:\^?[a-z]+:\]/.test(pattern)) return pattern
+  if (isPattern(pattern)) return pattern
+  // Java and POSIX end these classes at a later `]` than JavaScript does.
+  if (written.match(patternTokens)!.some((token) => /^\[(\^?[[\]]|.*(&&\[|\[:))/s.test(token))) return pattern
   return written.replace(patternTokens, (token) => {
     if (token.startsWith('\\Q')) return token.replace(/^\\Q|\\E$/g, '').replace(/[$(-+./?[-^{-}]/g, '\\$&')
     if (token.startsWith('[') && token.length > 1) return unicodeClass(token)

@@ -128,6 +128,7 @@ describe('Avro', () => {
     const commented = `// an order\r${JSON.stringify(flawed, null, 1).replace(',', ', /* "a\n */')} // end`
     avroFormat.checkNew(bundleOf('AVRO', commented))
     expect(avroFormat.parse(bundleOf('AVRO', commented))).to.eql(avroFormat.parse(bundleOf('AVRO', flawed)))
+    avroFormat.checkNew(bundleOf('AVRO', { type: 'enum', name: 'E', symbols: ['A'], default: null }))
     expect(problems(flawed, flawed)).to.eql([])
     expect(problems(flawed, order).join()).to.include("its default doesn't fit string")
     expect(problems(flawed, order, true)).to.eql([])

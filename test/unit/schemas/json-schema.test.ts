@@ -84,7 +84,7 @@ describe('JSON Schema', () => {
   })
 
   it("registers a pattern that only another language can run, and doesn't check values against it", () => {
-    for (const pattern of ['(?i)^a$', '^a++(?>b)$', '^[a-z&&[^b]]$', '(?P<n>a)', '\\h\\p{InGreek}']) {
+    for (const pattern of ['(?i)^a$', '^a++(?>b)$', '^[a-z&&[^b]]$', '[]a]', '(?P<n>a)', '\\h\\p{InGreek}']) {
       jsonFormat.checkNew(bundleOf('JSON', { pattern }))
       expect(() => check({ pattern }, 'a'), pattern).to.throw('that JavaScript can run')
     }
@@ -96,7 +96,7 @@ describe('JSON Schema', () => {
     const old = { definitions: { n: { ...integer, id: 'n.json' } } }
     for (const schema of [
       open({ a: sample, b: sample }),
-      open({ a: sample }, { $id: 'urn:shop:order' }),
+      open({ a: { ...sample, $id: 'a' } }, { $id: 'urn:shop:order' }),
       open({ b: same, a: same }),
       open({ a: { id: 'a', allOf: [{ $ref: '#/definitions/n' }] } }, old),
       open({ a: { $ref: 'n.json' } }, old),

@@ -97,7 +97,7 @@ function checkNamed(type: AvroType): void {
   const wrong = names.find((name) => !/^[\p{L}_][\p{L}\p{N}_]*$/u.test(name))
   if (wrong !== undefined)
     throw new SchemaProblem(`${shownValue(wrong)} isn't a valid name; use letters, digits and _, and no digit first`)
-  if (type.kind === 'enum' && type.json['default'] !== undefined && defaultSymbolOf(type) === undefined)
+  if (type.kind === 'enum' && typeof type.json['default'] === 'string' && defaultSymbolOf(type) === undefined)
     throw new SchemaProblem(`the default is ${shownValue(type.json['default'])}; expected one of the symbols`)
 }
 

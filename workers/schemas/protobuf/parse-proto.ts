@@ -5,13 +5,25 @@
  * Only protobufjs's `parse` is used. Its encoders and decoders are generated code, and its own descriptors are wrong.
  */
 import { fromJson, type JsonObject, type JsonValue } from '@bufbuild/protobuf'
-import { type FileDescriptorProto, FileDescriptorProtoSchema } from '@bufbuild/protobuf/wkt'
+import {
+  file_google_protobuf_descriptor,
+  type FileDescriptorProto,
+  FileDescriptorProtoSchema,
+} from '@bufbuild/protobuf/wkt'
 import protobuf from 'protobufjs'
 import { isObject } from '#core/wire/schemas/schema-json.js'
 import { SchemaProblem } from '#core/wire/schemas/schema-problem.js'
 import { bytesOfLiteral, literalOfBytes, type Outline, outlineOf, refuseLabelsInOneofs } from './outline.js'
 
 const scalar = /^(double|float|bool|string|bytes|([us]?int|s?fixed)(32|64))$/
+
+/** Older files have options that Protobuf has since removed, such as `php_generic_services`. They count as custom. */
+const knownOptions = new Set(
+  file_google_protobuf_descriptor.messages
+    .filter(({ name }) => name.endsWith('Options'))
+    .flatMap(({ fields }) => fields.flatMap(({ name, jsonName }) => [name, jsonName]))
+    .concat('default', 'json_name'),
+)
 
 /** Custom options are not in the descriptor, so they come as a text that identifies them. */
 export function parseProto(text: string): { readonly file: FileDescriptorProto; readonly customOptions: string } {
@@ -139,8 +151,7 @@ class DescriptorBuilder {
     const options = new Map<string, JsonValue>()
     for (const [name, value] of lists.flatMap((list) => Object.entries(list))) {
       const isCustom = [name, ...(isObject(value) ? Object.keys(value) : [])].some((one) => one.includes('('))
-      // Protobuf has removed the second from its descriptors, but older files have it.
-      if (isCustom || name === 'php_generic_services') this.customOptions.push(JSON.stringify([owner, name, value]))
+      if (isCustom || !knownOptions.has(name)) this.customOptions.push(JSON.stringify([owner, name, value]))
       else if (name === 'targets') options.set(name, [options.get(name) ?? [], value].flat())
       else if (name !== 'default' && name !== 'json_name') options.set(name, value)
     }
