@@ -5,6 +5,7 @@
 import { checkOptions } from './check-options.js'
 import { exactJson, type JsonFormat } from './json/json-format.js'
 import { readInt64, writeInt64 } from '#core/base/bytes/int64.js'
+import { hasLoneSurrogate } from '#core/base/bytes/utf8.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 
 /** Converts a `T` to bytes and back. Both functions throw on invalid input. */
@@ -72,7 +73,7 @@ export function jsonWith<T>(format: JsonFormat = JSON): Codec<T> {
 export const string: Codec<string> = {
   encode: (value) => {
     if (typeof value !== 'string') throw new Error(`it is ${describe(value)}, not text`)
-    if (/\p{Cs}/u.test(value)) throw new Error('it has half of a surrogate pair; use toWellFormed()')
+    if (hasLoneSurrogate(value)) throw new Error('it has half of a surrogate pair; use toWellFormed()')
     return value
   },
   decode: (bytes) => textOf(present(bytes)),

@@ -72,6 +72,11 @@ export function isUtf8(bytes: Uint8Array, start: number, end: number): boolean {
   return true
 }
 
+/** Whether UTF-8 would change the text. A regular expression takes 100 ns more. Browsers before 2023 can't tell. */
+export function hasLoneSurrogate(text: string): boolean {
+  return (text as { isWellFormed?(): boolean }).isWellFormed?.() === false
+}
+
 /** Decodes records that are already stored: invalid UTF-8 becomes U+FFFD. Copies first, as `decodeUtf8` does. */
 export function textOfUtf8(bytes: Uint8Array, start: number, end: number): string {
   return lenientDecoder.decode(bytes.slice(start, end))

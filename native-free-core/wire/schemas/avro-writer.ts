@@ -2,7 +2,7 @@
  * Writes values in Avro's binary encoding. It takes what AvroReader returns, and fills in defaults.
  * Runs on: clients, browsers. Touches: its own memory.
  */
-import { encodeUtf8 } from '#core/base/bytes/utf8.js'
+import { encodeUtf8, hasLoneSurrogate } from '#core/base/bytes/utf8.js'
 import { schemaLimits } from '#core/base/config/schema-limits.js'
 import { spellingOf } from '#core/base/text/spellings.js'
 import { hasChoice, hasTwin } from './avro-branches.js'
@@ -160,7 +160,7 @@ export class AvroWriter {
   }
 
   private text(value: string): void {
-    if (/\p{Cs}/u.test(value)) throw new SchemaProblem('the string has half of a surrogate pair; use toWellFormed()')
+    if (hasLoneSurrogate(value)) throw new SchemaProblem('the string has half of a surrogate pair; use toWellFormed()')
     this.sized(encodeUtf8(value))
   }
 

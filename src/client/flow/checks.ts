@@ -2,6 +2,7 @@
  * Checks what a program gives to a flow, and what its functions return.
  * Runs on: main thread of clients. Touches: nothing.
  */
+import { hasLoneSurrogate } from '#core/base/bytes/utf8.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { millisecondsAgo } from '#core/client/start-text.js'
 import { ExactNumber } from '../json/exact-number.js'
@@ -57,7 +58,7 @@ export function newKey(step: string, key: unknown): string {
 
 /** UTF-8 would turn every lone surrogate into U+FFFD, and so merge different keys. */
 function wellFormed(step: string, key: string): string {
-  if (!/\p{Cs}/u.test(key)) return key
+  if (!hasLoneSurrogate(key)) return key
   throw new Error(`the key ${shown(key)} of step "${step}" has half of a surrogate pair; use toWellFormed()`)
 }
 

@@ -3,6 +3,7 @@
  * Runs on: main thread of clients, browsers. Touches: nothing.
  */
 import type { DescField, DescMessage, DescOneof } from '@bufbuild/protobuf'
+import { hasLoneSurrogate } from '#core/base/bytes/utf8.js'
 import { schemaLimits } from '#core/base/config/schema-limits.js'
 import { SchemaProblem, shownValue } from '#core/wire/schemas/schema-problem.js'
 
@@ -83,7 +84,7 @@ function checkJson(value: unknown, depth: number): void {
 }
 
 function checkText(text: string): void {
-  if (/\p{Cs}/u.test(text)) throw new SchemaProblem('the string has half of a surrogate pair; use toWellFormed()')
+  if (hasLoneSurrogate(text)) throw new SchemaProblem('the string has half of a surrogate pair; use toWellFormed()')
 }
 
 function entriesOf(value: unknown, depth: number): [string, unknown][] {
