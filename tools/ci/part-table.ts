@@ -235,6 +235,8 @@ export const parts: readonly Part[] = [
     'native-free-core/wire/schemas/',
     'native-free-core/frontend/schemas/',
     'native-free-core/frontend/http/registry/',
+    'src/client/schemas/',
+    'src/client/json/',
     'src/tools/registry/',
     'src/cli/schemas/',
     'src/cli/commands/schema.ts',
