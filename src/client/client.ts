@@ -7,7 +7,7 @@ import { Admin } from './admin.js'
 import { addAsyncDispose } from './async-dispose.js'
 import { withCallerStack } from './caller-stack.js'
 import { checkOptions, type OptionNames } from './check-options.js'
-import { type Codec, jsonWith, string } from './codecs.js'
+import { type Codec, json, string } from './codecs.js'
 import { Connection, type ConnectionState } from './connection.js'
 import { Consumer } from './consumer.js'
 import type { ConsumerOptions } from './consumer-options.js'
@@ -165,8 +165,7 @@ export class Client {
    */
   topic<Value = unknown, Key = string>(name: string, codecs: TopicCodecs<Value, Key> = {}): TypedTopic<Value, Key> {
     checkOptions('topic()', codecs, codecNames, this.connection.isStrict)
-    const { value = jsonWith<Value>(this.connection.platform.json), key = string as Codec<unknown> as Codec<Key> } =
-      codecs
+    const { value = json<Value>(), key = string as Codec<unknown> as Codec<Key> } = codecs
     return new TypedTopic(this, name, value, key)
   }
 

@@ -5,7 +5,10 @@
 import { type FlowTest, testFlow } from '#src/client/flow/index.js'
 import { bytes, type Codec } from '#src/client/index.js'
 
-const paths = ['copy', 'rekeyed', 'state', 'delayed']
+const paths = ['copy', 'rekeyed', 'state', 'delayed', 'rebuilt']
+
+const rebuilt = (value: any): unknown =>
+  Object.prototype.toString.call(value) === '[object Object]' ? { ...value } : value
 
 export class CopyingFlow {
   private readonly test: FlowTest
@@ -19,7 +22,7 @@ export class CopyingFlow {
           state.emit(state.get())
         },
       })
-      const streams = [input, input.keyBy('by', () => 'k'), stored, input.delay('wait', 0)]
+      const streams = [input, input.keyBy('by', () => 'k'), stored, input.delay('wait', 0), input.map(rebuilt)]
       for (const [index, stream] of streams.entries()) stream.to({ name: paths[index], value })
     })
   }

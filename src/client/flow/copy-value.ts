@@ -4,10 +4,21 @@
  */
 import { hasSpellings, setSpelling, spellingOf } from '#core/base/text/spellings.js'
 
-/** Copies plain data. Instances of other classes can't be copied, and frozen objects may be constants: both are shared. */
+/** Copies plain data. It shares instances of other classes, and frozen objects, which may be constants. */
 export function copyOf(value: unknown, copies?: Map<object, unknown>): unknown {
   if (typeof value !== 'object' || value === null || Object.isFrozen(value)) return value
   return copies?.get(value) ?? copyOfObject(value, copies ?? new Map())
+}
+
+/** Gives the result of a program's function, such as `{ ...value, more }`, the spellings of the members it took. */
+export function withSpellingsOf(original: unknown, result: unknown): unknown {
+  if (typeof original !== 'object' || original === null || !hasSpellings(original)) return result
+  if (typeof result !== 'object' || result === null || !Object.isExtensible(result)) return result
+  for (const [key, item] of Object.entries(result)) {
+    const spelling = spellingOf(original, key, item)
+    if (spelling !== undefined) setSpelling(result, key, spelling)
+  }
+  return result
 }
 
 function copyOfObject(value: object, copies: Map<object, unknown>): unknown {

@@ -5,6 +5,7 @@
 import { checkOptions } from '../check-options.js'
 import type { TypedTopic } from '../typed-topic.js'
 import { checkFunction, durationMs, synchronous, usage } from './checks.js'
+import { withSpellingsOf } from './copy-value.js'
 import type {
   Duration,
   FlowTopic,
@@ -77,7 +78,7 @@ export class FlowStream<Value, Key = string> {
   map<Next>(change: (value: Value, key: Key | null) => Next): FlowStream<Next, Key> {
     checkFunction('map()', change)
     return this.stateless((emit) => (value, key, timestampMs) => {
-      emit(synchronous(change(value as Value, key as Key)), key, timestampMs)
+      emit(withSpellingsOf(value, synchronous(change(value as Value, key as Key))), key, timestampMs)
     })
   }
 

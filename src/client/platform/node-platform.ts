@@ -3,7 +3,6 @@
  * Runs on: main thread of clients. Touches: nothing by itself.
  */
 import { setOptionHints } from '../check-options.js'
-import { exactJson } from '../json/json-format.js'
 import { withProcessSpans, withSendSpan } from '../spans.js'
 import { foreignOptions } from './foreign-options.js'
 import { installNativeCrc32c } from './node-crc32c.js'
@@ -31,7 +30,6 @@ export const nodePlatform: Platform = {
       ? bytes.subarray(start, end)
       : Buffer.from(bytes.buffer, bytes.byteOffset + start, end - start),
   textOf: (bytes, start, end) => Buffer.from(bytes.buffer, bytes.byteOffset + start, end - start).toString(),
-  json: exactJson,
   packer: nodePacker,
   packerRemedy: nodePackerRemedy,
   onStopSignal,

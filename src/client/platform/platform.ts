@@ -7,7 +7,6 @@ import type { CodecName } from '#core/storage/log/record-batch.js'
 import type { HeartbeatReply, HeartbeatCommand } from '../processing/heartbeat-sender.js'
 import type * as spans from '../spans.js'
 import type { ByteReader } from '#core/base/bytes/byte-reader.js'
-import type { JsonFormat } from '../json/json-format.js'
 
 export interface Platform {
   /** Program and version for the broker's log, when the caller gives none. */
@@ -29,8 +28,6 @@ export interface Platform {
   viewOf(bytes: Uint8Array, start: number, end: number): Uint8Array
   /** Decodes part of `bytes` as UTF-8. Invalid bytes become U+FFFD. */
   textOf(bytes: Uint8Array, start: number, end: number): string
-  /** For `record.json()` and topics without a codec. Pages have the global one, because ours would add 1.2 kB. */
-  readonly json?: JsonFormat
   /** The codecs that it can decompress; all of them if absent. */
   readonly codecs?: readonly PackerName[]
   /** Returns undefined if the codec is unavailable here. gzip is always available. */

@@ -3,7 +3,7 @@
  * Runs on: main thread of clients. Touches: nothing.
  */
 import { stateKey, synchronous } from '../checks.js'
-import { copyOf } from '../copy-value.js'
+import { copyOf, withSpellingsOf } from '../copy-value.js'
 import { Store } from '../state/store.js'
 import { RangeStore } from '../state/timed-store.js'
 import type { Emit, Step } from '../step.js'
@@ -13,6 +13,10 @@ export interface Join {
   /** A `left` join also passes on the records of its first stream that have no partner. */
   readonly kind: 'inner' | 'left'
   combine(left: unknown, right: unknown): unknown
+}
+
+function combined(join: Join, left: unknown, right: unknown): unknown {
+  return withSpellingsOf(left, withSpellingsOf(right, synchronous(join.combine(left, right))))
 }
 
 export function tableStep(name: string, topic: string): Step {
@@ -34,7 +38,7 @@ export function tableJoinStep(tableTopic: string, join: Join): Step {
       return [
         (value, key, timestampMs) => {
           const row = table.get(stateKey('join', key))
-          if (row !== undefined || join.kind === 'left') emit(synchronous(join.combine(value, row)), key, timestampMs)
+          if (row !== undefined || join.kind === 'left') emit(combined(join, value, row), key, timestampMs)
         },
       ]
     },
@@ -65,7 +69,7 @@ export function streamJoinStep(name: string, topic: string, withinMs: number, la
         store: lefts,
         afterMs: join.kind === 'left' ? holdsMs + 1 : afterMs,
         fire({ key, timeMs }, { value, isAlone }: Waiting) {
-          if (isAlone) emit(synchronous(join.combine(value, undefined)), key, timeMs)
+          if (isAlone) emit(combined(join, value, undefined), key, timeMs)
         },
       })
       const receiver = (own: RangeStore, others: RangeStore): Emit => {
@@ -82,8 +86,8 @@ export function streamJoinStep(name: string, topic: string, withinMs: number, la
             const other = cell.value as Waiting
             if (other.isAlone) others.set(cell.id, { value: other.value })
             const mine = cell === partners.at(-1) ? value : copyOf(value)
-            const joined = own === lefts ? join.combine(mine, other.value) : join.combine(other.value, mine)
-            emit(synchronous(joined), key, Math.max(timestampMs, cell.timeMs))
+            const joined = own === lefts ? combined(join, mine, other.value) : combined(join, other.value, mine)
+            emit(joined, key, Math.max(timestampMs, cell.timeMs))
           }
         }
       }
