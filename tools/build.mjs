@@ -146,6 +146,18 @@ const withoutTypedTopics = {
   },
 }
 
+/**
+ * The console shows JSON as text, and reads no value with the client's exact JSON.
+ * @type {import('esbuild').Plugin}
+ */
+const withoutExactJson = {
+  name: 'without-exact-json',
+  setup(setup) {
+    const contents = 'export const defaultFormat = () => JSON'
+    setup.onLoad({ filter: /client\/json\/json-format\.ts$/ }, () => ({ contents }))
+  },
+}
+
 /** The bundler puts the members of an enum in their places, and leaves the table out. That saves a page 2 kB. */
 const inlinedTables = {
   name: 'inlined-tables',
@@ -294,6 +306,7 @@ const consolePage = {
     inlinedTables,
     eagerParts,
     withoutTypedTopics,
+    withoutExactJson,
     markPrivateNames,
   ],
   mangleProps: markedName,

@@ -3,7 +3,7 @@
  * Runs on: main thread of clients, browsers. Touches: nothing.
  */
 import { checkOptions } from './check-options.js'
-import { exactJson, type JsonFormat } from './json/json-format.js'
+import { defaultFormat, type JsonFormat } from './json/json-format.js'
 import { readInt64, writeInt64 } from '#core/base/bytes/int64.js'
 import { hasLoneSurrogate } from '#core/base/bytes/utf8.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
@@ -45,27 +45,26 @@ function present(bytes: Uint8Array | null): Uint8Array {
 }
 
 /**
- * A codec for JSON. Without `validate`, values are not checked. An integer that a `number` would round is a `bigint`,
- * and such a decimal an `ExactNumber`. What JSON lacks is refused, such as a `Set`, bytes or NaN.
+ * A codec for JSON. Without `validate`, values are not checked. In Node.js, it is the same as `exactJson`.
  * @example
  * const flight = json({ validate: (value) => FlightSchema.parse(value) })
  */
 export function json<T = unknown>(options: JsonOptions<T> = {}): Codec<T> {
   checkOptions('json()', options, { validate: 1 }, false)
-  const { validate } = options
-  const plain = jsonWith<T>(exactJson)
-  if (validate === undefined) return plain
-  return { encode: (value) => plain.encode(validate(value)), decode: (bytes) => validate(plain.decode(bytes)) }
+  return jsonWith(defaultFormat(), options)
 }
 
-export function jsonWith<T>(format: JsonFormat = JSON): Codec<T> {
+export function jsonWith<T>(format: JsonFormat, { validate }: JsonOptions<T>): Codec<T> {
   return {
     encode: (value) => {
-      const text = format.stringify(value)
+      const text = format.stringify(validate === undefined ? value : validate(value))
       if (text === undefined) throw new Error(`JSON has no ${typeof value}`)
       return text
     },
-    decode: (bytes) => format.parse(textOf(present(bytes))) as T,
+    decode: (bytes) => {
+      const value = format.parse(textOf(present(bytes)))
+      return validate === undefined ? (value as T) : validate(value)
+    },
   }
 }
 
@@ -73,7 +72,8 @@ export function jsonWith<T>(format: JsonFormat = JSON): Codec<T> {
 export const string: Codec<string> = {
   encode: (value) => {
     if (typeof value !== 'string') throw new Error(`it is ${describe(value)}, not text`)
-    if (hasLoneSurrogate(value)) throw new Error('it has half of a surrogate pair; use toWellFormed()')
+    // oxlint-disable-next-line no-unused-labels -- The bundles for browsers leave this statement out.
+    nodeOnly: if (hasLoneSurrogate(value)) throw new Error('it has half of a surrogate pair; use toWellFormed()')
     return value
   },
   decode: (bytes) => textOf(present(bytes)),

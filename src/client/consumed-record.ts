@@ -10,6 +10,7 @@
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { readHeaders, type RecordHeader, type RecordReader } from '#core/storage/log/record-batch.js'
 import { VarintCursor } from '#core/storage/log/varint.js'
+import { defaultFormat } from './json/json-format.js'
 import type { Platform } from './platform/platform.js'
 
 /** Where a record came from; all records of a batch share it. */
@@ -123,7 +124,7 @@ export class ConsumedRecord {
    */
   json<T = unknown>(): T {
     try {
-      return (this.origin.platform.json ?? JSON).parse(this.text() ?? 'null') as T
+      return defaultFormat().parse(this.text() ?? 'null') as T
     } catch (cause) {
       const message = `record ${this.offset} of ${this.topic}-${this.partition}: its value is not JSON`
       const remedy = 'Read it with text() or value, and see who produced it.'

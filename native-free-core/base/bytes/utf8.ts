@@ -72,7 +72,7 @@ export function isUtf8(bytes: Uint8Array, start: number, end: number): boolean {
   return true
 }
 
-/** Whether UTF-8 would change the text. A regular expression takes 100 ns more. Browsers before 2023 can't tell. */
+/** Whether UTF-8 would change the text. A regular expression takes 100 ns more. Old browsers can't tell. */
 export function hasLoneSurrogate(text: string): boolean {
   return (text as { isWellFormed?(): boolean }).isWellFormed?.() === false
 }

@@ -1,6 +1,6 @@
 /**
- * Rewrites the patterns of a JSON Schema for JavaScript's Unicode mode, which the validator uses. Java, Python and plain
- * JavaScript allow more.
+ * Rewrites the patterns of a JSON Schema for JavaScript's Unicode mode, which the validator uses. Java, Python and
+ * plain JavaScript allow more.
  * Runs on: the schemas worker, clients, browsers. Touches: nothing.
  */
 

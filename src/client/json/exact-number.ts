@@ -3,7 +3,7 @@
  * Runs on: main thread of clients, browsers. Touches: nothing.
  */
 
-/** A decimal that a `number` can't hold. It is written with all its digits, and arithmetic uses the nearest `number`. */
+/** A decimal that a `number` can't hold. It is written with all its digits, and arithmetic rounds it. */
 export class ExactNumber extends Number {
   /** The number as it is written in JSON. */
   readonly digits: string

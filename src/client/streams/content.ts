@@ -4,8 +4,7 @@
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { joinBytes } from '#core/wire/protocol/tunnel-frame.js'
-import { parseJson } from '../json/parse-json.js'
-import { stringifyJson } from '../json/stringify-json.js'
+import { defaultFormat } from '../json/json-format.js'
 import type { StreamChunk, StreamInfo } from '../stream-types.js'
 
 /** A chunk before it is decoded. */
@@ -22,23 +21,14 @@ export const isJson = (contentType: string): boolean => /^application\/json\s*(;
 /** A JSON message gets a comma in front, for `joinItems`. */
 export function encodeItem(item: unknown, contentType: string): Uint8Array {
   if (isJson(contentType)) {
-    const isJsonValue = !(item instanceof Uint8Array) && !['undefined', 'function', 'symbol'].includes(typeof item)
-    if (isJsonValue) return encoder.encode(`,${textOf(item)}`)
+    const text = item instanceof Uint8Array ? undefined : defaultFormat().stringify(item)
+    if (text !== undefined) return encoder.encode(`,${text}`)
   } else if (typeof item === 'string') return encoder.encode(item)
   else if (item instanceof Uint8Array) return new Uint8Array(item)
   const what = item instanceof Uint8Array ? 'bytes' : `an item of type ${typeof item}`
   throw new StreamBusError('USAGE', `a stream of ${contentType} doesn't take ${what}`, {
     remedy: "JSON streams take JSON values. For strings and bytes, use stream(path, { contentType: 'text/plain' }).",
   })
-}
-
-function textOf(item: unknown): string {
-  try {
-    return stringifyJson(item)
-  } catch (cause) {
-    const message = `an item can't be written as JSON: ${(cause as Error).message}`
-    throw new StreamBusError('USAGE', message, { cause, remedy: 'JSON streams take JSON values.' })
-  }
 }
 
 export function joinItems(items: readonly Uint8Array[], contentType: string): Uint8Array<ArrayBuffer> {
@@ -64,7 +54,7 @@ export class ChunkDecoder {
   private itemsOf({ body, contentType, isClosed }: RawChunk): unknown[] {
     if (!/^text\//i.test(contentType)) {
       if (body.length === 0) return []
-      return isJson(contentType) ? (parseJson(decoder.decode(body)) as unknown[]) : [body]
+      return isJson(contentType) ? (defaultFormat().parse(decoder.decode(body)) as unknown[]) : [body]
     }
     const bytes = joinBytes([this.held, body])
     const end = isClosed ? bytes.length : endOfWholeCharacters(bytes)

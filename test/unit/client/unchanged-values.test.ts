@@ -1,5 +1,6 @@
 /**
- * Generated values pass through codecs and flows unchanged, or fail with the reason. test/schemas has other serializers.
+ * Generated values pass through codecs and flows unchanged, or fail with the reason.
+ * test/schemas compares with other serializers.
  * Runs on: the test process. Touches: test/vectors/flow-v1-values.tsv, which never changes.
  */
 import { deepStrictEqual } from 'node:assert'
@@ -10,7 +11,8 @@ import { parseAvro } from '#core/wire/schemas/avro-schema.js'
 import { AvroWriter } from '#core/wire/schemas/avro-writer.js'
 import { testFlow } from '#src/client/flow/index.js'
 import { textOfValue, valueOfText } from '#src/client/flow/state/stored-value.js'
-import { bytes, ExactNumber, float64, int32, int64, json, string } from '#src/client/index.js'
+import { bytes, float64, int32, int64, json, string } from '#src/client/index.js'
+import { exactJson, ExactNumber } from '#src/client/schemas/index.js'
 import { type Random, seedOfRun, withSeed } from '../../../bench/support/random.js'
 import { CopyingFlow } from '../../support/copying-flow.js'
 import { AvroSamples, jsonNumber, jsonText, meaningOf, plainData } from '../../support/generated-values.js'
@@ -52,6 +54,7 @@ describe('values', () => {
       '12345678901234567.89',
       12345678901234568,
     ])
+    expect(exactJson().encode([total, 2n ** 64n])).to.equal('[12345678901234567.89,18446744073709551616]')
     expect(() => new ExactNumber('1,"a":2')).to.throw("use text such as '12.50'")
   })
 

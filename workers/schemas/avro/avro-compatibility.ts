@@ -33,7 +33,7 @@ export function* avroProblems(readerRoot: AvroType, writerRoot: AvroType, isLeni
         else if (field.json['default'] === undefined)
           yield `${path}.${field.name}: the writer lacks this field, so the reader needs a "default" for it`
         else if (!isLenient && defaultOf(field) === undefined)
-          yield `${path}.${field.name}: the writer lacks this field, and its default doesn't fit ${textOfType(field.type)}`
+          yield `${path}.${field.name}: the writer lacks it, and its default doesn't fit ${textOfType(field.type)}`
       }
     }
   }
