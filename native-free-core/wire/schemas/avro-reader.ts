@@ -164,7 +164,8 @@ export class AvroReader extends AvroCursor {
     const written = writtenFieldsOf(reader, writer)
     const missing = reader.fields.filter((_field, index) => written[index] === undefined)
     const needed = missing.find((field) => defaultOf(field) === undefined)
-    if (needed !== undefined) throw new SchemaProblem(`the field ${needed.name} was not written, and has no default`)
+    if (needed !== undefined)
+      throw new SchemaProblem(`the field ${needed.name} was not written, and has no default that fits its type`)
     const plan = { missing, targets: writer.fields.map((field) => reader.fields[written.indexOf(field)]) }
     this.plans.set(writer, (this.plans.get(writer) ?? new WeakMap<AvroType, FieldPlan>()).set(reader, plan))
     return plan

@@ -7,7 +7,7 @@ import { type AvroType, parseAvro } from '#core/wire/schemas/avro-schema.js'
 import { AvroWriter } from '#core/wire/schemas/avro-writer.js'
 import type { Codec } from '../codecs.js'
 import type { Locate } from './registry-http.js'
-import type { SchemaOptions } from './schema-types.js'
+import type { AvroOptions } from './schema-types.js'
 import { framed, type Imports, ownSchema, requirePrefix } from './subjects.js'
 import { present, WriterSchemas } from './writer-schemas.js'
 
@@ -18,7 +18,7 @@ function parse(text: string, imports: Imports): AvroType {
   ).root
 }
 
-export async function avroCodec<Value>(locate: Locate, options: SchemaOptions): Promise<Codec<Value>> {
+export async function avroCodec<Value>(locate: Locate, options: AvroOptions): Promise<Codec<Value>> {
   const { own, prefix } = await ownSchema(locate, 'AVRO', options, parse)
   const writers = new WriterSchemas(locate, 'AVRO', parse)
   const [reader, writer] = [new AvroReader(), new AvroWriter()]
@@ -27,13 +27,15 @@ export async function avroCodec<Value>(locate: Locate, options: SchemaOptions): 
     prepare: writers.prepare,
     encode(value) {
       // Confluent's serializers write the schema "bytes" without a length.
-      if (own?.kind === 'bytes' && value instanceof Uint8Array) return framed(requirePrefix(prefix), value)
+      if (own?.kind === 'bytes' && value instanceof Uint8Array && !options.bytesHaveLength)
+        return framed(requirePrefix(prefix), value)
       return writer.write(own!, value, requirePrefix(prefix))
     },
     decode(given) {
       const bytes = present(given)
       const { schema, start } = writers.find(bytes)
-      if (schema.kind !== 'bytes') return reader.read(schema, own ?? schema, bytes, start) as Value
+      if (schema.kind !== 'bytes' || options.bytesHaveLength)
+        return reader.read(schema, own ?? schema, bytes, start) as Value
       return reader.read(schema, own ?? schema, writer.write(schema, bytes.subarray(start))) as Value
     },
   }

@@ -10,7 +10,7 @@ import { avroCodec } from './avro-codec.js'
 import { jsonCodec } from './json-codec.js'
 import { protobufCodec } from './protobuf-codec.js'
 import type { Locate } from './registry-http.js'
-import type { ProtobufOptions, RegistryOptions, SchemaOptions } from './schema-types.js'
+import type { AvroOptions, ProtobufOptions, RegistryOptions, SchemaOptions } from './schema-types.js'
 import { usage } from './subjects.js'
 
 export { ExactNumber } from '../json/exact-number.js'
@@ -28,7 +28,7 @@ export function exactJson<T = unknown>(options: JsonOptions<T> = {}): Codec<T> {
 /** Makes codecs in Confluent's wire format. Each call resolves when the codec's schema is registered. */
 export interface SchemaRegistry {
   /** A codec for Avro. Records of other versions are converted to its schema. Without one, they come as written. */
-  avro<Value = unknown>(options?: SchemaOptions): Promise<Codec<Value>>
+  avro<Value = unknown>(options?: AvroOptions): Promise<Codec<Value>>
   /** A codec for JSON Schema. It checks values against its own schema, before sending and after reading. */
   json<Value = unknown>(options?: SchemaOptions): Promise<Codec<Value>>
   /** A codec for one Protobuf message. Its file is registered with all that it imports. */
@@ -47,7 +47,7 @@ export function schemaRegistry(source: Client | RegistryOptions): SchemaRegistry
   const locate = typeof source === 'object' && 'connection' in source ? ofClient(source) : atUrl(source)
   return {
     async avro(options = {}) {
-      checkOptions('avro()', options, { ...optionNames, references: 1 }, true)
+      checkOptions('avro()', options, { ...optionNames, references: 1, bytesHaveLength: 1 }, true)
       return await avroCodec(locate, options)
     },
     async json(options = {}) {

@@ -42,6 +42,12 @@ export interface SchemaOptions extends SubjectOptions {
   readonly references?: readonly SchemaReference[] | undefined
 }
 
+/** The options of a codec for Avro. */
+export interface AvroOptions extends SchemaOptions {
+  /** Reads and writes the schema `"bytes"` with a length first, as releases before 0.20 did. Confluent has none. */
+  readonly bytesHaveLength?: boolean | undefined
+}
+
 /** A message's descriptor from `protoc-gen-es` 2, such as `OrderSchema`. */
 export interface ProtobufType<Message> {
   readonly kind: 'message'

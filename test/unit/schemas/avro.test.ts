@@ -123,15 +123,14 @@ describe('Avro', () => {
     expect([...problems(millis, '"long"'), ...problems('"long"', millis)]).to.eql([])
   })
 
-  it("takes comments, and a default that doesn't fit as long as no reader needs it", () => {
+  it("takes comments, and a default that doesn't fit, as Confluent's registry does", () => {
     const flawed = orderWith({ note: { type: 'string', default: null, doc: 'http://a /* b */' } })
     const commented = `// an order\r${JSON.stringify(flawed, null, 1).replace(',', ', /* "a\n */')} // end`
     avroFormat.checkNew(bundleOf('AVRO', commented))
     expect(avroFormat.parse(bundleOf('AVRO', commented))).to.eql(avroFormat.parse(bundleOf('AVRO', flawed)))
     avroFormat.checkNew(bundleOf('AVRO', { type: 'enum', name: 'E', symbols: ['A'], default: null }))
     expect(problems(flawed, flawed)).to.eql([])
-    expect(problems(flawed, order).join()).to.include("its default doesn't fit string")
-    expect(problems(flawed, order, true)).to.eql([])
+    expect(problems(flawed, order)).to.eql([])
   })
 
   it('shows a whole value of bytes, which has no length', () => {

@@ -2,17 +2,10 @@
  * Decides whether one Avro schema can read every value of another.
  * Runs on: the schemas worker. Touches: nothing. Source: "Schema Resolution" in the Avro specification.
  */
-import {
-  defaultOf,
-  defaultSymbolOf,
-  matches,
-  matchOf,
-  textOfType,
-  writtenFieldsOf,
-} from '#core/wire/schemas/avro-resolution.js'
+import { defaultSymbolOf, matches, matchOf, textOfType, writtenFieldsOf } from '#core/wire/schemas/avro-resolution.js'
 import { type AvroType, shortNameOf } from '#core/wire/schemas/avro-schema.js'
 
-/** Other registries look at neither units nor the values of defaults, and neither does the lenient policy. */
+/** Other registries don't look at units, and neither does the lenient policy. */
 export function* avroProblems(readerRoot: AvroType, writerRoot: AvroType, isLenient: boolean): Generator<string> {
   const seen = new Map<AvroType, Set<AvroType>>()
   const pairs: [AvroType, AvroType, string][] = [[readerRoot, writerRoot, shortNameOf(readerRoot.name)]]
@@ -32,8 +25,6 @@ export function* avroProblems(readerRoot: AvroType, writerRoot: AvroType, isLeni
         if (source !== undefined) pairs.push([field.type, source.type, `${path}.${field.name}`])
         else if (field.json['default'] === undefined)
           yield `${path}.${field.name}: the writer lacks this field, so the reader needs a "default" for it`
-        else if (!isLenient && defaultOf(field) === undefined)
-          yield `${path}.${field.name}: the writer lacks it, and its default doesn't fit ${textOfType(field.type)}`
       }
     }
   }
