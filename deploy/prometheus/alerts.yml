@@ -334,11 +334,13 @@ groups:
           action: Its status and its worker's log name each gap, and the command that heals it.
 
       - alert: StreamBusConnectorDown
-        expr: max by (job, connector) (streambus_connector_state{state=~"FAILED|RESTARTING|UNASSIGNED"}) > 0
+        expr: >-
+          max by (job, connector) (streambus_connector_state{state=~"FAILED|RESTARTING|UNASSIGNED"}) > 0
+          or max by (job, connector) (streambus_connector_waiting) > 0
         for: 5m
         labels: { severity: critical }
         annotations:
-          summary: The connector {{ $labels.connector }} doesn't run, so PostgreSQL may be keeping its log.
+          summary: The connector {{ $labels.connector }} makes no progress, so PostgreSQL may be keeping its log.
           action: The trace in its status says why.
 
   - name: streambus-kafka

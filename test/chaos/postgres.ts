@@ -38,7 +38,8 @@ async function search(planted?: string): Promise<string[]> {
   for (let done = 0; done < total; done += atOnce) {
     const [seed, historyCount] = [firstSeed + done, Math.min(atOnce, total - done)]
     const { failures, workerLog } = await playRound({ major, seed, historyCount, planted })
-    const again = `npm run chaos -- postgres --version ${major} --seed ${seed} --histories ${historyCount} --at-once ${atOnce}`
+    const again =
+      `npm run chaos -- postgres --version ${major} --seed ${seed} --histories ${historyCount} ` + `--at-once ${atOnce}`
     if (failures.length > 0) return [...failures, `again: ${again} (instants differ)`]
     log += workerLog
     const counts = Object.entries(events).map(([what, pattern]) => `${log.match(pattern)?.length ?? 0} ${what}`)

@@ -121,7 +121,8 @@ describe('the connector on PostgreSQL 18', () => {
   it("is not ended by the database's timeouts", async () => {
     await sql("INSERT INTO items SELECT n, 'b' FROM generate_series(2, 100000) n")
     await sql(
-      `ALTER DATABASE ${stage.name} SET transaction_timeout = 300; ALTER DATABASE ${stage.name} SET idle_session_timeout = 300`,
+      `ALTER DATABASE ${stage.name} SET transaction_timeout = 300;
+        ALTER DATABASE ${stage.name} SET idle_session_timeout = 300`,
     )
     await start().logs('following')
     await stage.postgres.query('SELECT pg_sleep(1.5)')
@@ -129,10 +130,24 @@ describe('the connector on PostgreSQL 18', () => {
     await stage.call('DELETE', '')
   })
 
+  it('says so while PostgreSQL holds its changes back for an absent standby', async () => {
+    const configure = (change: string) => sql(`ALTER SYSTEM ${change}`).then(() => sql('SELECT pg_reload_conf()'))
+    await start().logs('following')
+    await sql("SELECT pg_create_physical_replication_slot('away')")
+    await configure("SET synchronized_standby_slots = 'away'")
+    await sql("INSERT INTO items VALUES (2, 'b')")
+    await stage.worker.logs('running: PostgreSQL holds changes back until a standby uses the slot away')
+    expect((await stage.verify()).stderr).to.contain('synchronized_standby_slots')
+    await configure('RESET synchronized_standby_slots')
+    await records('items', 2)
+    await stage.call('DELETE', '')
+  })
+
   it('continues on a standby that has synchronised its slot, also one from 0.18 without that flag', async () => {
     await sql(`CREATE PUBLICATION ${stage.name} FOR TABLE items`)
     await sql(
-      `SELECT pg_create_logical_replication_slot('${stage.name}', 'pgoutput'), pg_create_physical_replication_slot('standby', true)`,
+      `SELECT pg_create_logical_replication_slot('${stage.name}', 'pgoutput'),
+        pg_create_physical_replication_slot('standby', true)`,
     )
     await start().logs('following')
     const primary = stage.postgres

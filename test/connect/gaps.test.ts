@@ -21,8 +21,9 @@ describe("the PostgreSQL connector's shapes and gaps", () => {
     'public.t is deferrable': 'CREATE TABLE t (id int PRIMARY KEY DEFERRABLE); ALTER TABLE t REPLICA IDENTITY FULL',
     'only the partitions of public.t have keys':
       'CREATE TABLE t (id int) PARTITION BY RANGE (id); CREATE TABLE t0 PARTITION OF t (PRIMARY KEY (id)) DEFAULT',
-    'ALTER TABLE public.t0 REPLICA IDENTITY FULL': `${parted} ALTER TABLE t REPLICA IDENTITY FULL`,
     'public.t1 has no replica identity': 'CREATE TABLE t (id int PRIMARY KEY); CREATE TABLE t1 () INHERITS (t)',
+    'ALTER TABLE public.t0 REPLICA IDENTITY FULL; ALTER TABLE public.t1 REPLICA': `${parted}
+      CREATE TABLE t1 PARTITION OF t DEFAULT; ALTER TABLE t REPLICA IDENTITY FULL`,
     'public.t is unlogged': 'CREATE UNLOGGED TABLE t (id int PRIMARY KEY)',
   })) {
     it(`refuses with "${trace}" before it publishes anything`, async () => {
@@ -33,6 +34,15 @@ describe("the PostgreSQL connector's shapes and gaps", () => {
       expect(await sql(`SELECT pubname FROM pg_publication UNION ALL ${slots}`)).to.deep.equal([])
     })
   }
+
+  it('refuses a partition beside its table, and runs without it', async () => {
+    await sql(parted)
+    start({ tables: 't, t0' })
+    expect(await reaches('FAILED')).to.contain('Name only its partitioned table')
+    await call('PATCH', '/config', { tables: 't' })
+    await reaches('RUNNING')
+    expect((await stage.cli('recopy', stage.name, 'public.t0')).stderr).to.contain('Did you mean public.t?')
+  })
 
   it('refuses a publication without updates, and runs after the printed statement', async () => {
     await sql("CREATE PUBLICATION own FOR TABLE items WITH (publish = 'insert')")
@@ -61,7 +71,8 @@ describe("the PostgreSQL connector's shapes and gaps", () => {
 
   it('refuses more than 2,000 children', async () => {
     await sql(`CREATE TABLE t (id int); ALTER TABLE t REPLICA IDENTITY FULL; DO $$ BEGIN FOR n IN 1..2001 LOOP
-      EXECUTE format('CREATE TABLE t%1$s () INHERITS (t); ALTER TABLE t%1$s REPLICA IDENTITY FULL', n); END LOOP; END $$`)
+      EXECUTE format('CREATE TABLE t%1$s () INHERITS (t); ALTER TABLE t%1$s REPLICA IDENTITY FULL', n); END
+        LOOP; END $$`)
     start({ tables: 't' })
     expect(await reaches('FAILED')).to.contain('exceed the 2000')
   })
@@ -79,9 +90,11 @@ describe("the PostgreSQL connector's shapes and gaps", () => {
   it('sends the rows of an attached partition once, and old rows if every partition has them', async () => {
     await sql(`${parted} ALTER TABLE t0 REPLICA IDENTITY FULL`)
     await start({ tables: 't' }).logs('following')
-    await sql(`CREATE TABLE t1 (LIKE t INCLUDING ALL); ALTER TABLE t1 REPLICA IDENTITY FULL; INSERT INTO t1 VALUES (11, 1);
+    await sql(`CREATE TABLE t1 (LIKE t INCLUDING ALL); ALTER TABLE t1 REPLICA IDENTITY FULL;
+      INSERT INTO t1 VALUES (11, 1);
       ALTER TABLE t ATTACH PARTITION t1 FOR VALUES FROM (10) TO (20); INSERT INTO t VALUES (12, 1)`)
     await stage.worker.logs('done, 1 of 2 rows differed')
+    await stage.worker.logs('changed between its ATTACH and its copy')
     await sql('UPDATE t SET n = 2 WHERE id = 11')
     expect(await records('t', 4)).to.deep.equal([
       'r id:1 - 1,1',
@@ -106,7 +119,8 @@ describe("the PostgreSQL connector's shapes and gaps", () => {
       .and.contain(`streambus_connector_state{connector="${stage.name}",state="GAP"} 1\n`)
     // The copy's snapshot waits for this transaction, and so for the other table's change.
     const open = sql(
-      'BEGIN; SELECT txid_current(); DO $$ BEGIN WHILE NOT EXISTS (SELECT FROM items WHERE id = 3) LOOP PERFORM pg_sleep(0.05); END LOOP; END $$; COMMIT',
+      `BEGIN; SELECT txid_current(); DO $$ BEGIN WHILE NOT EXISTS (SELECT FROM items WHERE id = 3) LOOP
+        PERFORM pg_sleep(0.05); END LOOP; END $$; COMMIT`,
     )
     const healed = heal(trace)
     await stage.worker.logs('comparing with')
@@ -152,7 +166,7 @@ describe("the PostgreSQL connector's shapes and gaps", () => {
     expect(stage.worker.stderr).not.to.match(/gap|rewritten/)
   })
 
-  it("takes a table out of its publication rather than break the application's updates, also while paused", async () => {
+  it('takes a table out of its publication rather than break updates, also while paused', async () => {
     await start().logs('following')
     await call('PUT', '/pause').then(() => reaches('PAUSED'))
     await sql('ALTER TABLE items DROP CONSTRAINT items_pkey')
@@ -164,14 +178,14 @@ describe("the PostgreSQL connector's shapes and gaps", () => {
     await heal(trace)
   })
 
-  it('keeps following a renamed table and the others, and lists at most 5 gaps of a table until they are accepted', async () => {
+  it('follows a renamed table, and lists at most 5 gaps of a table until they are accepted', async () => {
     await start().logs('following')
     await sql("ALTER TABLE items RENAME TO things; INSERT INTO things VALUES (2, 'b')")
     expect(await reaches('GAP')).to.contain('it is called public.things now')
     await records('items', 2)
     await sql('ALTER TABLE things RENAME TO items')
     await reaches('RUNNING')
-    await sql(`ALTER TABLE items ${[...'abcdefgh'].map((name) => `ADD ${name} int DEFAULT 1`)}`)
+    await sql(`ALTER TABLE items ${'abcdefgh'.split('').map((name) => `ADD ${name} int DEFAULT 1`)}`)
     await reaches('GAP')
     const { gaps } = (await call('GET', '/status')).body
     expect(gaps.map(({ trace }) => trace.includes('further gaps'))).to.deep.equal([
@@ -224,7 +238,8 @@ describe("the PostgreSQL connector's shapes and gaps", () => {
     const events = await followNew(stage.broker.client, `${stage.name}.order.line`)
     await start({ 'outbox.messages': 'out', 'outbox.topic.prefix': stage.name }).logs('following')
     await sql(
-      "SELECT pg_logical_emit_message(true, 'out:' || type, type) FROM unnest('{order.line,order_line,order line}'::text[]) type",
+      `SELECT pg_logical_emit_message(true, 'out:' || type, type)
+        FROM unnest('{order.line,order_line,order line}'::text[]) type`,
     )
     await untilCount(stage.worker, events, 3)
     expect(events.map((event) => event.text())).to.deep.equal(['order.line', 'order_line', 'order line'])
@@ -296,5 +311,9 @@ describe('streambus connect verify', () => {
     expect((await stage.cli('verify', stage.name)).stderr).to.contain('--allow-host 127.0.0.1')
     await stage.stop()
     expect((await verify()).stderr).to.contain('is stopped')
+    await stage.postgres.query(`ALTER DATABASE ${stage.name} ALLOW_CONNECTIONS false`)
+    expect((await verify()).stderr)
+      .to.contain("can't read the database")
+      .and.not.contain('bug')
   })
 })

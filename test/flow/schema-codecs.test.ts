@@ -62,6 +62,17 @@ describe('schema codecs', () => {
     await write(second, 'b', both[1])
   })
 
+  it('read and write the schema "bytes" with a length only on request, as 0.18 did', async () => {
+    for (const [bytesHaveLength, body] of [
+      [false, [120]],
+      [true, [2, 120]],
+    ] as const) {
+      const codec = await registry().avro({ subject: 'raw-value', schema: '"bytes"', bytesHaveLength })
+      const encoded = Buffer.from(codec.encode(Uint8Array.of(120))!)
+      expect([[...encoded.subarray(5)], [...codec.decode(encoded)]]).to.eql([body, [120]])
+    }
+  })
+
   it("write the same bytes as avsc, behind the schema's id", async () => {
     const codec = await registry().avro({ subject: 'in-value' })
     expect([...Buffer.from(codec.encode(both[1])!)]).to.eql([

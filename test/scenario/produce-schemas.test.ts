@@ -140,6 +140,18 @@ describe('produce with a schema', () => {
     ])
   })
 
+  it('refuses an id that a spreadsheet has rounded, whatever the format', async () => {
+    const schemas = {
+      AVRO: recordOf('Row', { id: 'long', size: 'double' }),
+      JSON: { properties: { id: { type: 'integer' }, size: { type: 'number' } } },
+      PROTOBUF: 'syntax = "proto3"; message Row { int64 id = 1; double size = 2; }',
+    }
+    for (const [type, schema] of Object.entries(schemas)) {
+      await topicWith(type, schema)
+      expect(await refusals('--format csv', ['id,size', '1,1.85E+18', '1.85E+11,1']), type).to.have.keys(3)
+    }
+  })
+
   it("doesn't take a spreadsheet's day number for a date", async () => {
     await topicWith('AVRO', recordOf('Row', { id: 'int', day: { type: 'int', logicalType: 'date' } }))
     expect(await refusals('--format csv', ['id,day', '1,1970-01-03', '2,45325', '3,2023-02-30'])).to.have.keys(3, 4)

@@ -2,11 +2,12 @@
  * `connect verify | recopy | accept`: compares a connector's topics with their tables, and closes its gaps.
  * Runs on: main. Touches: the store, stdout, stderr; verify also the connector's database.
  */
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { countText } from '#core/base/text/quantities.js'
 import { visibleInLine } from '#core/base/text/safe-text.js'
 import { ProgressLine, progressText, showsProgress } from '#src/terminal/progress-line.js'
 import { problemsOf } from '#src/tools/connect/check-config.js'
-import { failure, gapText, type Repair, repairCommand, type Task } from '#src/tools/connect/connector.js'
+import { failure, gapText, reasonOf, type Repair, repairCommand, type Task } from '#src/tools/connect/connector.js'
 import type { Manager } from '#src/tools/connect/manager.js'
 import { chosenTables, repair } from '#src/tools/connect/postgres/repairs.js'
 import { type Verdict, type VerifyListener, verifyTable } from '#src/tools/connect/postgres/verify.js'
@@ -56,16 +57,20 @@ export function runRepair(
   return withManager(invocation, options, async (manager) => {
     let doing = 'asking the connector'
     const wish = { action, tables, hasNewSlot: options.newSlot }
-    const gaps = await withProgress(
+    const { gaps, rowCount } = await withProgress(
       invocation,
       () => doing,
       () => repair(manager, name, wish, (text) => (doing = text)),
     )
     const texts = gaps.map((gap) => gapText({ store: manager.context.store, name }, gap))
     const what = tables.length === 0 ? `the tables of ${name}` : tables.join(', ')
-    const done = action === 'recopy' ? `sent what differed in ${what}` : `accepted the gaps of ${what}`
-    const left = texts.length === 0 ? 'no gap is left' : `${countOf(texts.length, 'gap')} left:`
-    printOutcome(invocation, [`${done}; ${left}`, ...texts].map(visibleInLine).join('\n  '), { gaps: texts })
+    const done =
+      action === 'recopy' ? `sent ${countOf(rowCount, 'row')} that differed in ${what}` : `accepted the gaps of ${what}`
+    const left = texts.length === 0 ? 'no gap is left there' : `${countOf(texts.length, 'gap')} left there:`
+    printOutcome(invocation, [`${done}; ${left}`, ...texts].map(visibleInLine).join('\n  '), {
+      rows: rowCount,
+      gaps: texts,
+    })
     return texts.length === 0 ? ExitCode.done : ExitCode.failed
   })
 }
@@ -88,7 +93,15 @@ export function runVerify(
         if (!invocation.isJson) printVerdict(task, result)
       }
     }
-    await manager.withTask(name, (_, task) => verify(task), new AbortController().signal)
+    await manager
+      .withTask(name, (_, task) => verify(task), new AbortController().signal)
+      .catch((error: unknown) => {
+        if (StreamBusError.is(error) || error instanceof TypeError) throw error
+        throw failure(
+          `verify can't read the database of ${name}: ${reasonOf(error).replace(/\.$/, '')}`,
+          'Try again when it can.',
+        )
+      })
     const differing = results.filter((result) => differenceCountOf(result) > 0).length
     if (invocation.isJson) printJson({ isEqual: differing === 0, tables: results })
     else

@@ -59,7 +59,7 @@ function addTableCommands(connect: Command, environment: CliEnvironment): void {
   }
   add(
     'verify',
-    'compare tables with their topics, while both change',
+    "compare tables with their topics while both change; needs the worker's --config",
     'shop --config connectors.yaml',
     'shop public.orders --config connectors.yaml --show 100',
   )

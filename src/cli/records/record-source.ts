@@ -101,7 +101,8 @@ export async function readRecords(input: Readable, options: SourceOptions, taker
   } catch (error) {
     if (!StreamBusError.is(error) || !['INVALID_RECORD', 'MESSAGE_TOO_LARGE'].includes(error.name)) throw error
     const sent = lastNumber === 0 ? 'Nothing was sent.' : `The records up to line ${lastNumber} were sent.`
-    throw new StreamBusError(error.name, error.message, { remedy: `${error.remedy} ${sent}`, cause: error })
+    const rest = lastNumber === 0 ? '' : ' To finish, produce a file with only the rest (and any header row).'
+    throw new StreamBusError(error.name, error.message, { remedy: `${error.remedy}${rest} ${sent}`, cause: error })
   }
 }
 

@@ -27,7 +27,7 @@ const advice: readonly (readonly [RegExp, string])[] = [
   ],
   [/^(key|value)\.converter/, 'leave it out; records are always JSON without schemas'],
   [
-    /^(plugin\.name|publication\.autocreate\.mode|exactly\.once\.support|slot\.failover|(heartbeat|topic\.creation)\..*)$/,
+    /^(plugin\.name|publication\.autocreate|exactly\.once|slot\.failover|heartbeat\.|topic\.creation\.)/,
     'leave it out; the connector sees to that',
   ],
 ]

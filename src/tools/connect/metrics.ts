@@ -15,6 +15,11 @@ export const connectorMetricRows = {
     labels: ['connector'],
     help: 'The reasons why its topics may differ from their tables.',
   },
+  streambus_connector_waiting: {
+    type: 'gauge',
+    labels: ['connector'],
+    help: '1 while it runs, but its database or endpoint holds it up.',
+  },
   streambus_connector_retained_bytes: {
     type: 'gauge',
     labels: ['connector'],
@@ -34,6 +39,7 @@ export async function metricsText(store: Store): Promise<string> {
     streambus_connector_state: (status) =>
       states.map((state) => [`,state="${state}"`, Number(state === (status?.state ?? 'UNASSIGNED'))]),
     streambus_connector_gaps: (status) => [['', status && (status.gapCount ?? 0)]],
+    streambus_connector_waiting: (status) => [['', Number(status?.isWaiting === true)]],
     streambus_connector_retained_bytes: (status) => [['', status?.retainedBytes]],
   }
   const lines = Object.entries(connectorMetricRows).flatMap(([metric, { type, help }]) => [

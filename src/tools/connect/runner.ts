@@ -141,7 +141,8 @@ export class Runner {
     if (JSON.stringify(gaps) === JSON.stringify(this.gaps)) return
     this.gaps = gaps
     this.status = { ...this.status, gaps: gaps.slice(0, maxShownGaps), gapCount: gaps.length }
-    if (this.status.state === 'RUNNING' || this.status.state === 'GAP') this.report('RUNNING')
+    if (this.status.state === 'RUNNING' || this.status.state === 'GAP')
+      this.report('RUNNING', this.status.isWaiting && this.status.trace)
     void this.publish()
   }
 
@@ -149,9 +150,11 @@ export class Runner {
     const [gap] = given === 'RUNNING' ? this.gaps : []
     const state = gap === undefined ? given : 'GAP'
     const more = this.gaps.length > 1 ? `1 of ${this.gaps.length}: ` : ''
-    const trace = (gap ? more + gapText({ store: this.worker.store, name: this.name }, gap) : reason)?.slice(0, 2000)
+    const ofGap = gap && more + gapText({ store: this.worker.store, name: this.name }, gap)
+    const trace = (reason ?? ofGap)?.slice(0, 2000)
+    const isWaiting = (given === 'RUNNING' && reason !== undefined) || undefined
     if (state === this.status.state && trace === this.status.trace) return
-    this.status = { ...this.status, state, trace }
+    this.status = { ...this.status, state, trace, isWaiting }
     this.log(`${state.toLowerCase()}${trace === undefined ? '' : `: ${trace}`}`)
     void this.publish()
   }

@@ -32,6 +32,8 @@ export interface Status {
   /** The first few of `gapCount`. */
   readonly gaps?: readonly Gap[] | undefined
   readonly gapCount?: number | undefined
+  /** It runs, but the other system holds it up. */
+  readonly isWaiting?: true | undefined
   readonly progress?: string | undefined
 }
 
@@ -139,9 +141,11 @@ export class Store {
     if (stored?.target !== 'RUNNING')
       throw failure(
         `connector ${name} is ${stored?.target.toLowerCase() ?? 'deleted'}`,
-        `Resume it: PUT /connectors/${name}/resume`,
+        `Resume it: curl -X PUT http://WORKER:PORT/connectors/${name}/resume`,
       )
     if (status === undefined) throw failure(`connector ${name} has no worker`, 'Start one with streambus connect.')
+    if (status.isWaiting)
+      throw new StreamBusError('USAGE', `connector ${name} is held up`, { remedy: status.trace ?? '' })
     if (status.state === 'FAILED' && status.revision === stored.revision)
       throw new StreamBusError('USAGE', `connector ${name} has failed`, { remedy: status.trace ?? '' })
   }

@@ -54,7 +54,8 @@ export class History {
       stage.major >= 18 && (this.isCalm || random.chance(0.5)) ? ', publish_generated_columns = stored' : ''
     const operations = !this.isCalm && random.chance(0.2) ? ", publish = 'insert, update'" : ''
     if (random.chance(0.3))
-      this.ownPublication = `CREATE PUBLICATION theirs ${random.pick(existing)} WITH (publish_via_partition_root${generated}${operations})`
+      this.ownPublication = `CREATE PUBLICATION theirs ${random.pick(existing)}
+        WITH (publish_via_partition_root${generated}${operations})`
     this.publication = this.ownPublication ? 'theirs' : `streambus_${this.name}`
     this.settings = {
       'snapshot.part.rows': `${random.pick([2, 5, 1000])}`,
@@ -221,6 +222,9 @@ export class History {
     const { manager, hasFailedOver } = this.stage
     const status = await this.status()
     if (status?.state === 'RUNNING' || status?.state === 'GAP') return undefined
+    // A fault has come between two renames of a table that the connector didn't follow yet.
+    const missing = /there is no table (\w+)\. Create/.exec(status?.trace ?? '')?.[1]
+    if (missing) await this.run({ sql: `ALTER TABLE ${missing}_away RENAME TO ${missing}` })
     if (status?.state !== 'FAILED') return `it is ${status?.state}: ${status?.trace}`
     const trace = status.trace!
     this.log.push(`-- failed: ${trace}`)
@@ -248,7 +252,8 @@ export class History {
     else if (printed?.includes('USING INDEX with'))
       sql = `CREATE UNIQUE INDEX ${index} ON ${table} (k, region); ${printed.replace(/with .*/, index)}`
     else if (printed === undefined)
-      sql = `CREATE UNIQUE INDEX ${index} ON ${table} (k, region); ALTER TABLE ${table} REPLICA IDENTITY USING INDEX ${index}`
+      sql = `CREATE UNIQUE INDEX ${index} ON ${table} (k, region);
+        ALTER TABLE ${table} REPLICA IDENTITY USING INDEX ${index}`
     await this.run({ sql, isUnsafe: true })
   }
 

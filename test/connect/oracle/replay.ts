@@ -35,7 +35,8 @@ export async function replay(
   const columns = await query(`SELECT attname AS name, typname AS type, (atttypmod - 4) & 2047 AS scale,
       CASE WHEN atttypmod BETWEEN 0 AND 3 THEN 1000 ELSE 1000000 END AS unit
     FROM pg_attribute JOIN pg_type t ON t.oid = atttypid
-    WHERE attrelid = '${table}'::regclass AND attnum > 0 AND NOT attisdropped AND (attgenerated = '' OR attgenerated = 's'
+    WHERE attrelid = '${table}'::regclass AND attnum > 0 AND NOT attisdropped
+      AND (attgenerated = '' OR attgenerated = 's'
       AND EXISTS (SELECT FROM pg_publication p WHERE pubname = '${publication}' AND to_json(p) ->> 'pubgencols' = 's'))
     ORDER BY attnum`)
   const textOf = (row: Row): string =>

@@ -51,7 +51,7 @@ export async function playRound({ major, seed, historyCount, planted }: RoundOpt
   const histories = Array.from({ length: historyCount }, (_, index) => new History(stage, seed + index))
   const errors = new Map<History, Error>()
   const forEach = (act: (history: History) => Promise<void>) =>
-    Promise.all(histories.map((one) => errors.has(one) || act(one).catch((error) => errors.set(one, error))))
+    Promise.all(histories.map(async (one) => errors.has(one) || act(one).catch((error) => errors.set(one, error))))
   try {
     startWorker()
     for (const history of histories) await history.prepare()

@@ -137,7 +137,8 @@ export class TableModel {
       () => `CREATE UNIQUE INDEX ${name}_k ON ${name} (k, region); ${alter} REPLICA IDENTITY USING INDEX ${name}_k`,
       () => `${alter} DROP CONSTRAINT ${name}_pkey, ADD PRIMARY KEY (region, k)`,
       () =>
-        `${alter} RENAME TO ${name}_away; COMMIT; UPDATE ${name}_away SET n = 3; ALTER TABLE ${name}_away RENAME TO ${name}`,
+        `${alter} RENAME TO ${name}_away; COMMIT; UPDATE ${name}_away SET n = 3;
+          ALTER TABLE ${name}_away RENAME TO ${name}`,
       () => around(`${pub} DROP TABLE ONLY ${name}`, `${pub} ADD TABLE ONLY ${name}`),
       () => around(`${pub} SET (publish = 'insert')`, `${pub} SET (publish = 'insert, update, delete, truncate')`),
       () => `${pub} SET (publish = 'insert, update')`,
@@ -179,7 +180,8 @@ export class TableModel {
     if (this.key === 'generated') return `${primary} (region, twice)`
     if (this.key === 'deferrable') return `${primary} (id, region) DEFERRABLE`
     if (this.key !== 'index') return `${primary} ${this.kind === 'partitioned' ? '(region, id)' : '(id)'}`
-    return `CREATE UNIQUE INDEX ${name}_id ON ${name} (id, region); ALTER TABLE ${name} REPLICA IDENTITY USING INDEX ${name}_id`
+    return `CREATE UNIQUE INDEX ${name}_id ON ${name} (id, region);
+      ALTER TABLE ${name} REPLICA IDENTITY USING INDEX ${name}_id`
   }
 
   /** The children of one parent get the same ids. */
@@ -189,11 +191,12 @@ export class TableModel {
     const children = this.kind === 'inherited' && target === undefined
     const targets = children ? [this.name, `${this.name}_${this.random.pick(regions)}`] : [target ?? this.name]
     const values = `${this.idOf('g')}, (ARRAY[${regions}])[1 + g % ${regions.length}], g, g % 5, E'a\\t"' || g,
-      CASE WHEN g % 7 = 0 THEN ${large(first)} END, g * 1.25, '2030-01-01'::timestamp + g * interval '1.5 s', 'sad'`
+      CASE WHEN g % 7 = 0 THEN ${large(first)} END, g * 1.25, '2030-01-01'::timestamp + g * interval '1.5 s',
+      (enum_range(NULL::mood))[1]`
     return targets
       .map(
         (one) => `INSERT INTO ${one} (id, region, k, n, note, big, price, at, mood)
-          SELECT ${values.replace("'sad'", '(enum_range(NULL::mood))[1]')} FROM generate_series(${first}, ${this.nextK - 1}) g`,
+          SELECT ${values} FROM generate_series(${first}, ${this.nextK - 1}) g`,
       )
       .join(';')
   }

@@ -46,7 +46,8 @@ function kindOf(type: AvroType): CellKind {
   // Spreadsheets count days from 1900, so a number in a column of dates would be misread.
   if (type.json['logicalType'] === 'date') return 'symbol'
   if (kind === 'record' || kind === 'map' || kind === 'array') return 'nested'
-  return ['int', 'long', 'float', 'double'].includes(kind) || scaleOf(type) !== undefined ? 'number' : 'symbol'
+  if (kind === 'int' || kind === 'long') return 'integer'
+  return ['float', 'double'].includes(kind) || scaleOf(type) !== undefined ? 'number' : 'symbol'
 }
 
 function encode(type: AvroType, part: JsonPart, depth: number): Uint8Array {

@@ -5,7 +5,7 @@
 import { JsonPart } from '../json-part.js'
 
 /** `text` takes any string. `symbol` takes only some, such as those of an enum. `nested` is an object or an array. */
-export type CellKind = 'text' | 'symbol' | 'number' | 'boolean' | 'null' | 'nested'
+export type CellKind = 'text' | 'symbol' | 'integer' | 'number' | 'boolean' | 'null' | 'nested'
 export type CellKinds = ReadonlySet<CellKind>
 
 const booleans = new Map([
@@ -23,7 +23,9 @@ export function cellJson(cell: string, kinds: CellKinds): string | undefined {
   if (kinds.size === 0 || kinds.has('text')) return JSON.stringify(cell)
   const word = cell.replace(/^[ \t]+|[ \t]+$/g, '')
   if (word === '') return kinds.has('null') ? 'null' : undefined
-  const number = kinds.has('number') ? /^(?:\+|(-))?(?=\.?\d)0*(\d*)(?:\.(\d*))?(e[+-]?\d+)?$/i.exec(word) : null
+  // A spreadsheet writes a long id as 1.85E+18, and its other digits are gone.
+  const isNumeric = kinds.has('number') || (kinds.has('integer') && !/e/i.test(word))
+  const number = isNumeric ? /^(?:\+|(-))?(?=\.?\d)0*(\d*)(?:\.(\d*))?(e[+-]?\d+)?$/i.exec(word) : null
   if (number !== null) {
     const [, sign = '', whole, fraction, exponent = ''] = number
     return `${sign}${whole || '0'}${fraction ? `.${fraction}` : ''}${exponent}`

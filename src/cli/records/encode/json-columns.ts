@@ -11,7 +11,7 @@ type Placed = readonly [schema: JsonObject, document: unknown]
 
 const kindsByType = new Map<unknown, CellKind>([
   ['string', 'text'],
-  ['integer', 'number'],
+  ['integer', 'integer'],
   ['number', 'number'],
   ['boolean', 'boolean'],
   ['null', 'null'],

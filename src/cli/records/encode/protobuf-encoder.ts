@@ -89,10 +89,11 @@ function indexesOf({ parent, file, proto }: DescMessage): number[] {
 }
 
 function kindsOf(field: DescField): CellKind[] {
-  if (field.fieldKind === 'enum') return ['number', 'symbol']
+  if (field.fieldKind === 'enum') return ['integer', 'symbol']
   if (field.fieldKind === 'message' && wkt.isWrapperDesc(field.message)) return kindsOf(field.message.fields[0]!)
   if (field.fieldKind !== 'scalar') return ['nested']
   // An empty cell must not select its member of a oneof.
   if (field.scalar === ScalarType.STRING) return [field.oneof === undefined ? 'text' : 'symbol']
-  return [field.scalar === ScalarType.BYTES ? 'symbol' : field.scalar === ScalarType.BOOL ? 'boolean' : 'number']
+  if (field.scalar === ScalarType.FLOAT || field.scalar === ScalarType.DOUBLE) return ['number']
+  return [field.scalar === ScalarType.BYTES ? 'symbol' : field.scalar === ScalarType.BOOL ? 'boolean' : 'integer']
 }

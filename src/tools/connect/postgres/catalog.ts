@@ -61,7 +61,8 @@ export function findChildren(database: Database, ids: readonly number[]): Promis
        UNION SELECT root, inhrelid FROM tree JOIN pg_inherits ON inhparent = id JOIN pg_class c ON c.oid = inhrelid
        WHERE NOT relispartition AND relpersistence <> 't' AND inhrelid <> ALL ($1))
      SELECT ${namesSql}, root AS "parentId"
-     FROM tree JOIN pg_class c ON c.oid = id JOIN pg_namespace n ON n.oid = relnamespace WHERE id <> root ORDER BY 1, 5`,
+     FROM tree JOIN pg_class c ON c.oid = id JOIN pg_namespace n ON n.oid = relnamespace WHERE id <> root
+       ORDER BY 1, 5`,
     ids,
   )
 }

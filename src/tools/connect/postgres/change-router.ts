@@ -1,5 +1,5 @@
 /**
- * Decides which of the stream's changes become records: those of followed tables that no copy and no earlier pass covers.
+ * Decides which of the stream's changes become records: those of followed tables that no copy or earlier pass covers.
  * Runs on: main. Touches: the connector's topics, the database's catalog.
  */
 import type { ProducerRecord, Transaction } from '#src/client/index.js'
@@ -218,10 +218,12 @@ export class ChangeRouter {
       this.sight(table, { layout: { key, columns: forms } })
   }
 
-  private sightPartition(table: FollowedTable, { tableId, schema, name }: Relation): void {
+  private sightPartition(table: FollowedTable, { tableId, schema, name, isFull }: Relation): void {
     const shape = this.ledger.shapes.get(table.id)
-    if (shape?.kind === 'p' && !table.isOutbox && !shape.partitions.some(({ id }) => id === tableId))
-      this.sight(table, { partitionId: tableId, name: `${schema}.${name}` })
+    if (shape?.kind !== 'p' || table.isOutbox) return
+    const isUnknown = !shape.partitions.some(({ id }) => id === tableId)
+    if (isUnknown) this.sight(table, { partitionId: tableId, name: `${schema}.${name}` })
+    if (isFull && (isUnknown || table.recopy?.partitions?.includes(tableId))) this.ledger.earlyPartitions.add(tableId)
   }
 
   private sight(table: FollowedTable, sighting: Sighting): void {

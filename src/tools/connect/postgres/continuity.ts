@@ -29,7 +29,7 @@ export interface Source {
 export function readTimelines(task: Task): Promise<Timeline[]> {
   return withReplication(task, async (replication) => {
     const id = Number((await select<{ timeline: string }>(replication, 'IDENTIFY_SYSTEM'))[0]!.timeline)
-    const [history] = id === 1 ? [] : await select<{ content: unknown }>(replication, `TIMELINE_HISTORY ${id}`)
+    const [history] = id === 1 ? [] : await select<{ content: string | Buffer }>(replication, `TIMELINE_HISTORY ${id}`)
     // Each line has an earlier timeline, and the position at which it ended.
     const lines = [...String(history?.content ?? '').matchAll(/^(\d+)\t(\S+)/gm)]
     const ids = [...lines.map((line) => Number(line[1])), id]

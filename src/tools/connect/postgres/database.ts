@@ -34,7 +34,8 @@ const sessionSettings = Object.entries({
 /** Older servers lack some of the settings. SQL_ASCII holds any bytes, so a conversion to UTF-8 could fail for good. */
 const sessionSql = `SELECT set_config(name, value, false) FROM (VALUES ${sessionSettings}) wanted(name, value)
   WHERE current_setting(name, true) IS NOT NULL
-  UNION ALL SELECT set_config('client_encoding', 'SQL_ASCII', false) WHERE current_setting('server_encoding') = 'SQL_ASCII'`
+  UNION ALL SELECT set_config('client_encoding', 'SQL_ASCII', false)
+    WHERE current_setting('server_encoding') = 'SQL_ASCII'`
 
 /** Other parameters are refused, because they could name another host than the allowed one, or a file. */
 export function checkDatabaseUrl(value: string): string | undefined {

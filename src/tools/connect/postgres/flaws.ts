@@ -19,6 +19,8 @@ export interface Flaw {
   readonly effect: 'breaks' | 'bars' | 'loses' | 'blurs' | 'risks'
 }
 
+const maxStatements = 20
+
 type Role = Pick<FollowedTable, 'isOutbox'>
 
 export function flawsOf(table: Role, shape: Shape, parent: Shape | undefined): Flaw[] {
@@ -48,7 +50,7 @@ function storageFlawOf(shape: Shape, leaf: Storage): Flaw | undefined {
   const { name, operations, sendsGenerated } = shape.publication
   if (leaf.kind === 'f' || !leaf.isLogged) {
     return {
-      reason: `${sqlName} is ${leaf.kind === 'f' ? 'a foreign table' : 'unlogged'}, so PostgreSQL doesn't send its changes`,
+      reason: `${sqlName} is ${leaf.kind === 'f' ? 'foreign' : 'unlogged'}, so PostgreSQL doesn't send its changes`,
       fix: leaf.kind === 'f' ? 'Follow the other tables one by one.' : `Run ALTER TABLE ${sqlName} SET LOGGED.`,
       effect: leaf === shape ? 'bars' : 'loses',
     }
@@ -68,14 +70,18 @@ function storageFlawOf(shape: Shape, leaf: Storage): Flaw | undefined {
   return {
     reason: `the replica identity of ${sqlName} has the unpublished generated column ${unsent}, ${refusal}`,
     fix: sendsGenerated
-      ? `Make the column STORED, or give the table a primary key and run ALTER TABLE ${sqlName} REPLICA IDENTITY DEFAULT.`
+      ? `Make the column STORED, or give the table a primary key and run ` +
+        `ALTER TABLE ${sqlName} REPLICA IDENTITY DEFAULT.`
       : `Run ALTER PUBLICATION ${name} SET (publish_generated_columns = stored).`,
     effect: 'breaks',
   }
 }
 
 function deferredFixOf(sqlName: string): string {
-  return `Make the primary key NOT DEFERRABLE, or run ALTER TABLE ${sqlName} REPLICA IDENTITY USING INDEX with another unique index.`
+  return (
+    `Make the primary key NOT DEFERRABLE, or run ` +
+    `ALTER TABLE ${sqlName} REPLICA IDENTITY USING INDEX with another unique index.`
+  )
 }
 
 function publicationFlawsOf({ isOutbox }: Role, { sqlName, publication }: Shape): Flaw[] {
@@ -103,7 +109,8 @@ function keyFlawOf(shape: Shape, parent: Shape | undefined): Flaw | undefined {
   const loses = (reason: string, fix: string): Flaw => ({ reason, fix, effect: 'loses' })
   const unsent = key.find((name) => !sentColumnsOf(shape).some((column) => column.name === name))
   if (unsent !== undefined) {
-    const reason = `PostgreSQL doesn't send the column ${unsent} of ${sqlName}, so different rows would get the same key`
+    const reason =
+      `PostgreSQL doesn't send the column ${unsent} of ${sqlName}, ` + `so different rows would get the same key`
     const another = `run ALTER TABLE ${sqlName} REPLICA IDENTITY USING INDEX with a unique index of other columns.`
     const isGenerated = shape.generated.includes(unsent)
     if (isGenerated && publication.major < 18) return loses(reason, `Use PostgreSQL 18, or ${another}`)
@@ -136,15 +143,19 @@ function partitionFlawsOf({ sqlName, kind, key, identity, partitions }: Shape): 
     const fix = `Run ALTER TABLE ${sqlName} REPLICA IDENTITY DEFAULT.`
     return [{ reason: `${sqlName} has no replica identity, so its records would have no keys`, fix, effect: 'loses' }]
   }
-  return partitions.flatMap((leaf): Flaw[] => {
-    if (leaf.identity === 'f' || leaf.identity === 'n' || leaf.key.length === 0 || key.length === 0) return []
-    const fix = `Run ALTER TABLE ${leaf.sqlName} REPLICA IDENTITY FULL.`
-    if (!key.every((name) => leaf.key.includes(name)))
-      return [{ reason: `the replica identity of ${leaf.sqlName} lacks the key of ${sqlName}`, fix, effect: 'loses' }]
-    if (identity !== 'f') return []
-    const reason = `${sqlName} has REPLICA IDENTITY FULL, but its partition ${leaf.sqlName} doesn't, and so sends no old rows`
-    return [{ reason, fix, effect: 'blurs' }]
-  })
+  const partial = partitions.filter((leaf) => 'di'.includes(leaf.identity) && leaf.key.length > 0 && key.length > 0)
+  const lacking = partial.filter((leaf) => !key.every((name) => leaf.key.includes(name)))
+  const flawed = identity === 'f' ? partial : lacking
+  if (flawed.length === 0) return []
+  const statements = flawed.slice(0, maxStatements).map((leaf) => `ALTER TABLE ${leaf.sqlName} REPLICA IDENTITY FULL`)
+  const rest = flawed.length > maxStatements ? ` Do the same for ${flawed.length - maxStatements} more partitions.` : ''
+  const fix = `Run ${statements.join('; ')}.${rest}`
+  if (lacking.length > 0)
+    return [
+      { reason: `the replica identity of ${lacking[0]!.sqlName} lacks the key of ${sqlName}`, fix, effect: 'loses' },
+    ]
+  const reason = `${sqlName} has REPLICA IDENTITY FULL, but not all of its partitions, which then send no old rows`
+  return [{ reason, fix, effect: 'blurs' }]
 }
 
 /** Version 14 reads a partition's old row as one of the root, which doesn't know the defaults of added columns. */

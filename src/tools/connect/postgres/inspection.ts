@@ -114,7 +114,9 @@ function refuseHidden(tables: readonly Inspected[], tried: ReadonlySet<number>):
     if (!isHidden) continue
     throw failure(
       `the publication ${name} reports ${shape.sqlName} under another name`,
-      `Name a partitioned table without its partitions, and run ALTER PUBLICATION ${name} SET (publish_via_partition_root).`,
+      shape.kind === 'p' && !isViaRoot
+        ? `Run ALTER PUBLICATION ${name} SET (publish_via_partition_root).`
+        : 'It is a partition. Name only its partitioned table in tables, which covers it.',
     )
   }
 }

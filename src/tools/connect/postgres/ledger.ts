@@ -23,6 +23,8 @@ export class Ledger {
   readonly server: Server
   /** The slot may forget the log before this. */
   confirmedLsn: bigint
+  /** Partitions with old rows whose changes the stream has sent since they were attached, before their copy. */
+  readonly earlyPartitions = new Set<number>()
   /** A table's changes are held back from this commit on, while it is being copied. */
   private readonly limits = new WeakMap<FollowedTable, bigint>()
   private readonly unstoredShapes = new Set<number>()

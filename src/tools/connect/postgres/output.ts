@@ -5,7 +5,7 @@
  */
 import { formatQuantity } from '#core/base/config/quantity.js'
 import { collisionKeyOf } from '#core/cluster/metadata/topic-name.js'
-import { type ProducerRecord, StreamBusError, type Transaction } from '#src/client/index.js'
+import { type ProducerRecord, StreamBusError, type TopicDescription, type Transaction } from '#src/client/index.js'
 import { failure, type Task } from '../connector.js'
 import type { Ledger } from './ledger.js'
 import { outboxTopicOf } from './outbox.js'
@@ -51,13 +51,7 @@ export class Output {
   }
 
   async openTopic(name: string): Promise<Target> {
-    const { store, settings, signal } = this.task
-    const admin = store.client.admin()
-    const { configs } = await admin.describeTopic(name, { signal }).catch(async (error: unknown) => {
-      if (StreamBusError.from(error).name !== 'UNKNOWN_TOPIC_OR_PARTITION') throw error
-      await admin.createTopic({ name, partitions: Number(settings['topic.partitions']), ifNotExists: true }, { signal })
-      return admin.describeTopic(name, { signal })
-    })
+    const { configs } = await ensureTopic(this.task, name)
     const maxBytes = Math.min(Number(configs['max.message.bytes']), this.frameBytes)
     const target = { name, maxBytes, needsKeys: configs['cleanup.policy']!.includes('compact') }
     this.targets.set(name, target)
@@ -129,6 +123,15 @@ export class Output {
       return target
     }
   }
+}
+
+export function ensureTopic({ store, settings, signal }: Task, name: string): Promise<TopicDescription> {
+  const admin = store.client.admin()
+  return admin.describeTopic(name, { signal }).catch(async (error: unknown) => {
+    if (StreamBusError.from(error).name !== 'UNKNOWN_TOPIC_OR_PARTITION') throw error
+    await admin.createTopic({ name, partitions: Number(settings['topic.partitions']), ifNotExists: true }, { signal })
+    return admin.describeTopic(name, { signal })
+  })
 }
 
 function problemOf(record: ProducerRecord, { name, maxBytes, needsKeys }: Target): [string, string] | undefined {

@@ -65,6 +65,8 @@ export interface FollowedTable {
   parts?: CopiedPart[] | undefined
   /** A comparison with the topic that is due. A child's is its parent's. */
   recopy?: Recopy | undefined
+  /** How many rows differed at the last one. */
+  recopiedCount?: number
   /** A child's are its parent's. */
   gaps?: TableGap[] | undefined
   /** What the stream has met that the table's shape doesn't explain, until the next survey judges it. */

@@ -58,7 +58,8 @@ export async function adjustPublication(
     if (!isHarmful && !isWanted) continue
     const name = database.escapeIdentifier(shape.publication.name)
     // The wait is short, because the application's statements can queue behind this one.
-    const sql = `SET LOCAL lock_timeout = '2s'; ALTER PUBLICATION ${name} ${isWanted ? 'ADD' : 'DROP'} TABLE ONLY ${shape.sqlName}`
+    const sql = `SET LOCAL lock_timeout = '2s';
+      ALTER PUBLICATION ${name} ${isWanted ? 'ADD' : 'DROP'} TABLE ONLY ${shape.sqlName}`
     const refusal = await database.query(sql).then(() => undefined, reasonOf)
     outcomes.set(shape.id, refusal)
     if (isHarmful && refusal === undefined)

@@ -1,6 +1,6 @@
 /**
- * Brings a topic in line with its table, while the other tables stream. It sends only what differs, with the topic's row
- * as `before`, so that readers who add rows up count nothing twice.
+ * Brings a topic in line with its table, while the other tables stream. It sends only what differs, with the topic's
+ * row as `before`, so that readers who add rows up count nothing twice.
  * Runs on: main. Touches: that table and topic.
  *
  * The table's changes stop at the snapshot, so the topic shows the same moment. They catch up afterwards.
@@ -64,10 +64,17 @@ export async function recopy(task: Task, ledger: Ledger, root: FollowedTable): P
     await ledger.commit(() => {
       if (root.recopy?.id === request.id) root.recopy = undefined
       for (const table of family) ledger.release(table)
-      root.fromLsn = lsn
+      Object.assign(root, { fromLsn: lsn, recopiedCount: count })
       if (partitions === undefined) finish(ledger, members, lsn)
       if (comparison!.oversizedCount > 0) output.skipOversized(root)
     })
+    const early = partitions?.filter((id) => ledger.earlyPartitions.delete(id)) ?? []
+    if (early.length > 0 && count > 0) {
+      task.log(
+        `warning: a partition of ${root.sqlName} changed between its ATTACH and its copy. The topic is right by key, ` +
+          'but a reader that adds rows up may have subtracted an old row that it never got',
+      )
+    }
     task.log(`${what}: done, ${countText(count)} of ${countText(comparison!.rowCount)} rows differed`)
   } finally {
     clearInterval(progress)

@@ -28,19 +28,25 @@ export async function chosenTables(manager: Manager, name: string, given: readon
       roots.find(({ sqlName }) => sqlName === text) ?? roots.find((one) => one.given === text || one.name === text)
     if (table !== undefined) return table
     const names = roots.map(({ sqlName }) => sqlName)
-    const nearest = nearestOf(text.includes('.') ? text : `public.${text}`, names)
-    const remedy = nearest ? `Did you mean ${nearest}?` : `It follows ${names.slice(0, 10).join(', ') || 'none'}.`
-    throw failure(`connector ${name} doesn't follow ${text}`, remedy)
+    const owner = names
+      .filter((one) => [text, `public.${text}`].some((full) => full.startsWith(one)))
+      .sort()
+      .at(-1)
+    const nearest = owner ?? nearestOf(text.includes('.') ? text : `public.${text}`, names)
+    const remedy = nearest
+      ? `Did you mean ${nearest}?`
+      : `It follows ${names.slice(0, 10).join(', ') || 'none'}${names.length > 10 ? ' and more' : ''}.`
+    throw failure(`${text} is not among the tables of ${name}`, remedy)
   })
 }
 
-/** Resolves to the gaps that those tables still have. `onWait` gets what the connector is doing. */
+/** Resolves to the gaps that those tables still have, and the rows that were sent. `onWait` gets what the connector is doing. */
 export async function repair(
   manager: Manager,
   name: string,
   wish: Omit<Repair, 'number'>,
   onWait: (text: string) => void,
-): Promise<Gap[]> {
+): Promise<{ gaps: Gap[]; rowCount: number }> {
   const { store } = manager.context
   const chosen = await chosenTables(manager, name, wish.tables)
   const outbox = chosen.find(({ isOutbox }) => isOutbox)
@@ -60,8 +66,11 @@ export async function repair(
     // A table that was dropped waits for its return, and its gap says so.
     const isCopying = ({ sqlName, recopy, isDropped }: FollowedTable): boolean =>
       wish.action === 'recopy' && recopy !== undefined && !isDropped && isChosen(sqlName)
-    if (position !== undefined && (position.repair ?? 0) >= number && !position.tables.some(isCopying))
-      return gapsOf(position).filter(({ table }) => isChosen(table))
+    if (position !== undefined && (position.repair ?? 0) >= number && !position.tables.some(isCopying)) {
+      const copied = position.tables.filter(({ sqlName }) => wish.action === 'recopy' && isChosen(sqlName))
+      const rowCount = copied.reduce((sum, { recopiedCount = 0 }) => sum + recopiedCount, 0)
+      return { gaps: gapsOf(position).filter(({ table }) => isChosen(table)), rowCount }
+    }
     await store.requireRunning(name)
     onWait(
       status?.progress ?? (status?.state === 'RESTARTING' ? status.trace : undefined) ?? 'waiting for the connector',

@@ -1,5 +1,5 @@
 /**
- * One run of a connector: it checks the slot, and then streams, copies and surveys side by side until one of them fails.
+ * One run of a connector: it checks the slot, and then streams, copies and surveys side by side.
  * Runs on: main. Touches: the database, the connector's position.
  */
 import type { Producer } from '#src/client/index.js'
@@ -9,12 +9,13 @@ import { checkContinuity, followFork, moveTo, readTimelines, type Source, startO
 import { type Database, select, withDatabase, withReplication } from './database.js'
 import { inspect } from './inspection.js'
 import { Ledger } from './ledger.js'
-import { Output } from './output.js'
+import { ensureTopic } from './output.js'
 import { type Position, withPosition } from './position.js'
 import { recopy, recopiesOf } from './recopy.js'
 import { createSlot, endEarlierReader, findSlot, primaryOf, slotNameOf } from './slot.js'
 import { firstCopiesOf, takeSnapshot } from './snapshot.js'
 import { keepSurveying, survey } from './survey.js'
+import { findWanted } from './wanted-tables.js'
 
 export async function runSession(given: Task): Promise<void> {
   const ending = new AbortController()
@@ -24,10 +25,12 @@ export async function runSession(given: Task): Promise<void> {
       const ledger = await begin(database, task, producer, stored)
       task.report()
       const loops = [keepStreaming(task, ledger), keepCopying(task, ledger), keepSurveying(database, task, ledger)]
-      await Promise.race(loops).finally(() => {
+      try {
+        await Promise.race(loops)
+      } finally {
         ending.abort()
-        return Promise.allSettled(loops)
-      })
+        await Promise.allSettled(loops)
+      }
     }),
   )
 }
@@ -49,6 +52,8 @@ async function begin(
 ): Promise<Ledger> {
   const source = await findSource(database, task)
   const { server } = source
+  for (const { facts } of await findWanted(database, task, stored?.tables ?? []))
+    if (!facts.isOutbox && facts.parentId === undefined) await ensureTopic(task, facts.topic)
   const repairs = task.repairs.filter(({ number }) => stored !== undefined && number > (stored.repair ?? 0))
   const isContinued = stored !== undefined && !repairs.some(({ hasNewSlot }) => hasNewSlot)
   const continuation = isContinued ? await checkContinuity(database, task, stored, source) : undefined
@@ -68,8 +73,6 @@ async function begin(
   position.writtenLsn ??= position.lsn
   await survey(database, task, ledger, continuation?.isUpgraded ?? false)
   await ledger.commit(() => {})
-  const output = new Output(task, ledger)
-  for (const { topic, isOutbox } of position.tables) if (!isOutbox) await output.openTopic(topic)
   if (server.keepSize === '-1')
     task.log("warning: set max_slot_wal_keep_size in PostgreSQL, or its disk can fill while this connector doesn't run")
   return ledger

@@ -88,20 +88,24 @@ interface ColumnRow extends Omit<ShapeColumn, 'type' | 'form' | 'isSent'> {
 
 type Row = Omit<Shape, 'columns'> & { readonly columns: readonly ColumnRow[] | null; readonly list: number[] | null }
 
-const storageSql = `c.oid::int8 AS id, c.relkind AS kind, c.relpersistence = 'p' AS "isLogged", c.relreplident AS identity,
+const storageSql = `c.oid::int8 AS id, c.relkind AS kind, c.relpersistence = 'p' AS "isLogged", c.relreplident
+  AS identity,
   format('%s.%I', c.relnamespace::regnamespace, c.relname) AS "sqlName", ${keySql} AS key, c.relfilenode::int8 AS file,
-  ARRAY(SELECT attname::text FROM pg_attribute WHERE attrelid = c.oid AND attgenerated <> '' ORDER BY attnum) AS generated,
+  ARRAY(SELECT attname::text FROM pg_attribute WHERE attrelid = c.oid AND attgenerated <> '' ORDER BY attnum)
+    AS generated,
   EXISTS (SELECT FROM pg_attribute WHERE attrelid = c.oid AND atthasmissing AND NOT attisdropped) AS "hasMissing"`
 
 function shapesSql(major: number): string {
   const schemaSql = `(SELECT n.oid || '/' || d.xmin FROM pg_publication_namespace n, pg_depend d
-    WHERE pnpubid = p.oid AND pnnspid = c.relnamespace AND objid = c.oid AND classid = c.tableoid AND refobjid = pnnspid)`
+    WHERE pnpubid = p.oid AND pnnspid = c.relnamespace AND objid = c.oid AND classid = c.tableoid
+      AND refobjid = pnnspid)`
   return `WITH RECURSIVE tree(root, id, link) AS (
       SELECT oid, oid, '' FROM pg_class WHERE oid = ANY ($1) AND relkind = 'p'
       UNION ALL SELECT root, inhrelid, link || '/' || i.xmin FROM tree JOIN pg_inherits i ON inhparent = id),
     shown AS MATERIALIZED (SELECT * FROM pg_publication_tables WHERE pubname = $2)
   SELECT to_json(shape) AS row FROM (SELECT ${storageSql},
-    coalesce((SELECT string_agg(xmin::text, '/' ORDER BY inhseqno) FROM pg_inherits WHERE inhrelid = c.oid), '') AS link,
+    coalesce((SELECT string_agg(xmin::text, '/' ORDER BY inhseqno) FROM pg_inherits
+      WHERE inhrelid = c.oid), '') AS link,
     (SELECT json_agg(json_build_object('number', attnum, 'name', attname, 'typeId', atttypid::int8,
        'modifier', atttypmod, 'generated', attgenerated, 'stamp', xmin, 'hasMissing', atthasmissing
          OR c.relkind = 'p' AND attname = ANY (ARRAY(SELECT attname FROM tree JOIN pg_attribute ON attrelid = id

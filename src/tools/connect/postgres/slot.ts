@@ -104,3 +104,17 @@ export function isUpgradeOf({ source, major }: Position, server: Server): boolea
   const databaseOf = (text: string): string => text.slice(text.indexOf('/'))
   return major !== undefined && server.major > major && databaseOf(source) === databaseOf(server.source)
 }
+
+/** Says why PostgreSQL sends nothing, if it waits for a standby that isn't there. It would wait without end. */
+export async function standbyTroubleOf(database: Database): Promise<string | undefined> {
+  const [absent] = await select<{ name: string }>(
+    database,
+    `SELECT name FROM regexp_split_to_table(current_setting('synchronized_standby_slots', true), '[ ,"]+') name
+     WHERE name <> '' AND NOT EXISTS (SELECT FROM pg_replication_slots WHERE slot_name = lower(name) AND active)`,
+  )
+  return (
+    absent &&
+    `PostgreSQL holds changes back until a standby uses the slot ${absent.name}. ` +
+      'Start that standby, or remove the slot from synchronized_standby_slots and reload.'
+  )
+}

@@ -130,10 +130,8 @@ async function warnOfRecords(task: Task, { topic, sqlName }: FollowedTable): Pro
     creditBytes: 1024,
     signal: task.signal,
   })
-  const { done } = await consumer
-    .records()
-    .next()
-    .finally(() => consumer.close())
+  const { done } = await consumer.records().next()
+  await consumer.close()
   if (done) return
   const command = repairCommand(task, 'recopy', sqlName)
   task.log(`warning: ${topic} has records already. If some are of rows that are gone, this deletes them: ${command}`)

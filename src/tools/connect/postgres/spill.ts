@@ -47,7 +47,7 @@ export class Spill {
     return bucket.waiting.length < pieceLength ? undefined : this.flush(bucket)
   }
 
-  /** A group has all lines of its keys, in the order in which they were added. `share` is how much is done before it. */
+  /** A group has all lines of its keys, in their order. `share` is how much is done before it. */
   async *groups(): AsyncGenerator<{ lines: AsyncIterable<string[]>; share: number }> {
     for (const [index, bucket] of this.buckets.entries()) {
       if (bucket.sizeBytes <= this.maxGroupBytes || this.depth === maxDepth) {

@@ -13,6 +13,7 @@ import type { Ledger } from './ledger.js'
 import { lsnOf } from './pgoutput.js'
 import type { FollowedTable, Sighting, TableGap } from './position.js'
 import type { Shape } from './shape.js'
+import { standbyTroubleOf } from './slot.js'
 
 interface Finding extends Inspected {
   readonly before: Shape | undefined
@@ -36,6 +37,7 @@ export async function keepSurveying(database: Database, task: Task, ledger: Ledg
     const startedMs = performance.now()
     try {
       await survey(database, task, ledger, false)
+      if (ledger.server.major >= 17) task.report(await standbyTroubleOf(database))
       failureCount = 0
     } catch (error) {
       if (!isCatalogRace(error) || ++failureCount > maxRaces) throw error

@@ -108,7 +108,8 @@ async function lock(database: Database, shape: Shape): Promise<void> {
   await database.query(`SELECT FROM ${shape.kind === 'p' ? '' : 'ONLY'} ${shape.sqlName} LIMIT 0`)
   const changed = await select(
     database,
-    `SELECT FROM pg_class c WHERE oid = ANY ($1) AND relkind = 'r' AND (relfilenode IS DISTINCT FROM pg_relation_filenode(oid)
+    `SELECT FROM pg_class c WHERE oid = ANY ($1) AND relkind = 'r' AND (relfilenode IS DISTINCT
+      FROM pg_relation_filenode(oid)
        OR oid <> $3 AND $3 NOT IN (SELECT relid::oid FROM pg_partition_ancestors(oid)))
      UNION ALL SELECT WHERE to_regclass($2)::oid IS DISTINCT FROM $3::oid`,
     leavesOf(shape).map(({ id }) => id),

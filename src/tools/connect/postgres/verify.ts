@@ -132,7 +132,7 @@ async function compare(
   }
 }
 
-/** The text has the lowest running id, the first id that hadn't ended, and those that ran. The stream's ids have 32 bits. */
+/** The text has the lowest running id, the first that hadn't ended, and those that ran. Records' ids have 32 bits. */
 function visibilityOf(snapshot: string): (transactionId: number) => boolean {
   const short = (text: string): number => Number(BigInt.asUintN(32, BigInt(text)))
   const [, end = '', list = ''] = snapshot.split(':')
