@@ -3,6 +3,7 @@
  * Runs on: main. Touches: those topics.
  */
 import { randomUUID } from 'node:crypto'
+import { setTimeout as delay } from 'node:timers/promises'
 import { partitionForKey } from '#core/storage/log/murmur2.js'
 import { type Client, json, type ProducerRecord, StreamBusError, type TypedTopic } from '#src/client/index.js'
 import { failure, type Gap, isObject, type Repair } from './connector.js'
@@ -56,6 +57,17 @@ function versioned<Value>(
     throw new Error(`it is not in format ${versions.join(' or ')}; a newer release or another program wrote it`)
   }
   return client.topic(topic, { value: json({ validate }) })
+}
+
+/** A worker that was killed may have left a transaction open, which holds up reads until it is aborted. */
+export async function patiently<Result>(read: () => Promise<Result>): Promise<Result> {
+  for (const endMs = performance.now() + 90_000; ; await delay(100)) {
+    try {
+      return await read()
+    } catch (error) {
+      if (StreamBusError.from(error).name !== 'KEY_INDEX_BUILDING' || performance.now() > endMs) throw error
+    }
+  }
 }
 
 export class Store {
@@ -137,7 +149,7 @@ export class Store {
 
   /** Throws unless the connector runs, or tries to. */
   async requireRunning(name: string): Promise<void> {
-    const [stored, status] = [await this.connectors.get(name), await this.status(name)]
+    const [stored, status] = [await this.connectors.get(name), await patiently(() => this.status(name))]
     if (stored?.target !== 'RUNNING')
       throw failure(
         `connector ${name} is ${stored?.target.toLowerCase() ?? 'deleted'}`,

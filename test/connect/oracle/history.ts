@@ -9,6 +9,7 @@ import type { Manager } from '#src/tools/connect/manager.js'
 import type { Position } from '#src/tools/connect/postgres/position.js'
 import { repair } from '#src/tools/connect/postgres/repairs.js'
 import { verifyTable } from '#src/tools/connect/postgres/verify.js'
+import { patiently } from '#src/tools/connect/store.js'
 import type { Postgres } from '../../../bench/support/postgres.js'
 import { Random } from '../../../bench/support/random.js'
 import { replay } from './replay.js'
@@ -194,7 +195,7 @@ export class History {
     let restartCount = this.random.below(3)
     for (const endMs = performance.now() + patienceMs; performance.now() < endMs; await delay(100)) {
       const trouble = await this.followRefusal()
-      const { tables = [] } = (await manager.context.store.position<Position>(this.name)) ?? {}
+      const { tables = [] } = (await patiently(() => manager.context.store.position<Position>(this.name))) ?? {}
       const copied = tables.find(({ copy, gaps }) => copy && !gaps)
       if (trouble !== undefined) continue
       if (copied === undefined) return
@@ -206,14 +207,14 @@ export class History {
 
   private async askForRecopy({ name }: TableModel): Promise<void> {
     const { manager } = this.stage
-    const begun = (await manager.context.store.position<{ repair?: number }>(this.name))?.repair
+    const begun = (await patiently(() => manager.context.store.position<{ repair?: number }>(this.name)))?.repair
     if (begun !== undefined)
       await manager.askForRepair(this.name, { action: 'recopy', tables: [`public.${name}`] }, begun)
   }
 
   private async status() {
     const { store } = this.stage.manager.context
-    const [stored, status] = [await store.connectors.get(this.name), await store.status(this.name)]
+    const [stored, status] = [await store.connectors.get(this.name), await patiently(() => store.status(this.name))]
     return status?.revision === stored?.revision ? status : undefined
   }
 
@@ -229,7 +230,7 @@ export class History {
     const trace = status.trace!
     this.log.push(`-- failed: ${trace}`)
     if (trace.includes('--new-slot') && hasFailedOver) {
-      const begun = (await manager.context.store.position<{ repair?: number }>(this.name))?.repair ?? 0
+      const begun = (await patiently(() => manager.context.store.position<{ repair?: number }>(this.name)))?.repair ?? 0
       await manager.askForRepair(this.name, { action: 'recopy', tables: [], hasNewSlot: true }, begun)
     } else {
       if (this.isCalm || !trace.includes('Then restart the connector'))

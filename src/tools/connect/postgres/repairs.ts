@@ -6,6 +6,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { nearestOf } from '#core/base/errors/nearest.js'
 import { failure, type Gap, type Repair } from '../connector.js'
 import type { Manager } from '../manager.js'
+import { patiently } from '../store.js'
 import { gapsOf } from './ledger.js'
 import type { FollowedTable, Position } from './position.js'
 
@@ -16,7 +17,7 @@ export async function chosenTables(manager: Manager, name: string, given: readon
   if ((await manager.get(name)).config['connector.class'] !== 'postgres')
     throw failure(`connector ${name} follows no tables`, 'Name a connector of the class postgres.')
   const { store } = manager.context
-  const position = await store.position<Position>(name)
+  const position = await patiently(() => store.position<Position>(name))
   if (position === undefined) {
     await store.requireRunning(name)
     throw failure(`connector ${name} hasn't reached its database yet`, "Check its worker's log, and try again.")
@@ -57,12 +58,12 @@ export async function repair(
   const tables = wish.tables.length === 0 ? [] : chosen.map(({ sqlName }) => sqlName)
   const isChosen = (table: string | undefined): boolean => tables.length === 0 || tables.includes(table ?? '')
   // The request restarts a connector that has failed.
-  if ((await store.status(name))?.state !== 'FAILED') await store.requireRunning(name)
-  const begun = (await store.position<Position>(name))?.repair ?? 0
+  if ((await patiently(() => store.status(name)))?.state !== 'FAILED') await store.requireRunning(name)
+  const begun = (await patiently(() => store.position<Position>(name)))?.repair ?? 0
   const number = await manager.askForRepair(name, { ...wish, tables }, begun)
   for (; ; await delay(pollMs)) {
-    const position = await store.position<Position>(name)
-    const status = await store.status(name)
+    const position = await patiently(() => store.position<Position>(name))
+    const status = await patiently(() => store.status(name))
     // A table that was dropped waits for its return, and its gap says so.
     const isCopying = ({ sqlName, recopy, isDropped }: FollowedTable): boolean =>
       wish.action === 'recopy' && recopy !== undefined && !isDropped && isChosen(sqlName)

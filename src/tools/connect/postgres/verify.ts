@@ -7,6 +7,7 @@
  */
 import { setTimeout as delay } from 'node:timers/promises'
 import { failure, type Task } from '../connector.js'
+import { patiently } from '../store.js'
 import { Comparison, type Difference } from './comparison.js'
 import { select, withDatabase } from './database.js'
 import { lsnOf } from './pgoutput.js'
@@ -70,7 +71,7 @@ async function untilPosition(
   condition: (family: FollowedTable[], position: Position) => boolean,
 ): Promise<Position> {
   for (; ; await delay(pollMs, undefined, { signal })) {
-    const position = await store.position<Position>(name)
+    const position = await patiently(() => store.position<Position>(name))
     if (position !== undefined && condition(familyIn(position, sqlName), position)) return position
     await store.requireRunning(name)
   }
