@@ -265,7 +265,7 @@ describe("the PostgreSQL connector's shapes and gaps", () => {
   it('keeps running from a position of 0.18 whose table it would now refuse, and says so', async () => {
     await sql("CREATE PUBLICATION stored FOR TABLE items WITH (publish = 'insert')")
     await startStored(1, {})
-    expect(await reaches('GAP')).to.contain('sends no update or delete of public.items')
+    expect(await reaches('GAP')).to.contain('the publication stored sends no update or delete')
     await sql("INSERT INTO items VALUES (2, 'b')")
     expect(await records('items', 1)).to.deep.equal(['c id:2 - 2,b'])
     await call('DELETE', '')

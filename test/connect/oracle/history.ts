@@ -111,12 +111,13 @@ export class History {
         await this.eventually(`${name} can be updated`, () => this.refusalOf(`UPDATE ${name} SET k = k WHERE k < 3`))
     }
     if (this.isCalm && !stage.hasFailedOver) await this.expectNoTrouble()
-    await this.eventually(
-      'the remedies close all gaps',
-      async () => (await this.followGaps()) ?? this.differenceOf(this.tables),
-    )
-    await this.verifyWhileWriting()
-    await this.eventually('each table equals its topic again', () => this.differenceOf(this.tables))
+    const healed = async () => (await this.followGaps()) ?? this.differenceOf(this.tables)
+    await this.eventually('the remedies close all gaps', healed)
+    const found = await this.verifyWhileWriting()
+    // The last DDL may have lost nothing until these writes, so that its gap came too late for the remedies above.
+    const lateGap = async () => (this.isCalm || !(await this.status())?.gapCount ? found : undefined)
+    await this.eventually('verify finds no difference without a gap', lateGap, 15_000)
+    await this.eventually('each table equals its topic again', healed)
   }
 
   async close(): Promise<void> {
@@ -297,7 +298,7 @@ export class History {
     }
   }
 
-  private async verifyWhileWriting(): Promise<void> {
+  private async verifyWhileWriting(): Promise<string | undefined> {
     const table = this.random.pick(this.tables)
     let isOver = false
     const writing = async () => {
@@ -309,13 +310,16 @@ export class History {
       verifyTable(task, `public.${table.name}`, listener),
     )
     await Promise.all([writing(), verifying.finally(() => (isOver = true))])
-    if (keys.length > 0)
-      throw new Error(`verify finds differences in ${table.name}: ${JSON.stringify(keys.slice(0, 3))}`)
+    return keys.length === 0 ? undefined : `${table.name}: ${JSON.stringify(keys.slice(0, 3))}`
   }
 
   /** `objection` returns undefined once the claim holds. */
-  private async eventually(claim: string, objection: () => Promise<string | undefined>): Promise<void> {
-    for (const endMs = performance.now() + this.stage.patienceMs; ; await delay(500)) {
+  private async eventually(
+    claim: string,
+    objection: () => Promise<string | undefined>,
+    patienceMs = this.stage.patienceMs,
+  ): Promise<void> {
+    for (const endMs = performance.now() + patienceMs; ; await delay(500)) {
       const text = await objection()
       if (text === undefined) return
       if (performance.now() > endMs) throw new Error(`it never holds that ${claim}: ${text}`)

@@ -94,8 +94,7 @@ function publicationDriftOf({ before, now, isRebuilt }: Shapes): string[] {
   const { name, stamp } = now.publication
   if (before.published !== now.published || (!now.isListed && before.link !== now.link))
     return [`${now.sqlName} has left the publication ${name} and come back, so changes may be missing`]
-  if (before.publication.stamp !== stamp)
-    return [`the publication ${name} was altered, so changes of ${now.sqlName} may be missing`]
+  if (before.publication.stamp !== stamp) return [`the publication ${name} was altered, so changes may be missing`]
   return []
 }
 

@@ -84,13 +84,13 @@ function deferredFixOf(sqlName: string): string {
   )
 }
 
-function publicationFlawsOf({ isOutbox }: Role, { sqlName, publication }: Shape): Flaw[] {
+function publicationFlawsOf({ isOutbox }: Role, { publication }: Shape): Flaw[] {
   const wanted = isOutbox ? ['insert'] : ['insert', 'update', 'delete']
   const missing = wanted.filter((one) => !publication.operations.includes(one))
   if (missing.length === 0) return []
   return [
     {
-      reason: `the publication ${publication.name} sends no ${missing.join(' or ')} of ${sqlName}`,
+      reason: `the publication ${publication.name} sends no ${missing.join(' or ')}`,
       fix: `Run ALTER PUBLICATION ${publication.name} SET (publish = 'insert, update, delete, truncate').`,
       effect: 'loses',
     },
