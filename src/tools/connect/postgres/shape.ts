@@ -33,6 +33,8 @@ export interface Storage {
   readonly file: number
   /** The stamp of its way up to the followed table. */
   readonly link: string
+  /** The transaction that created it. */
+  readonly birth: string
 }
 
 export interface ShapeColumn {
@@ -93,7 +95,8 @@ const storageSql = `c.oid::int8 AS id, c.relkind AS kind, c.relpersistence = 'p'
   format('%s.%I', c.relnamespace::regnamespace, c.relname) AS "sqlName", ${keySql} AS key, c.relfilenode::int8 AS file,
   ARRAY(SELECT attname::text FROM pg_attribute WHERE attrelid = c.oid AND attgenerated <> '' ORDER BY attnum)
     AS generated,
-  EXISTS (SELECT FROM pg_attribute WHERE attrelid = c.oid AND atthasmissing AND NOT attisdropped) AS "hasMissing"`
+  EXISTS (SELECT FROM pg_attribute WHERE attrelid = c.oid AND atthasmissing AND NOT attisdropped) AS "hasMissing",
+  (SELECT xmin FROM pg_attribute WHERE attrelid = c.oid AND attnum = -1) AS birth`
 
 function shapesSql(major: number): string {
   const schemaSql = `(SELECT n.oid || '/' || d.xmin FROM pg_publication_namespace n, pg_depend d

@@ -19,7 +19,7 @@ interface Finding extends Inspected {
   readonly before: Shape | undefined
   readonly sightings: readonly Sighting[]
   drifts: readonly Drift[]
-  /** Attached partitions that have rows. On version 14, all attached ones; see Ledger.renewalAfter. */
+  /** Attached partitions that have rows. On version 14, also those that may have had some; see Ledger.renewalAfter. */
   readonly filled: number[]
 }
 
@@ -66,8 +66,10 @@ export async function survey(database: Database, task: Task, ledger: Ledger, isU
     const shapes = { before, now, isRebuilt: isUpgraded || isAltered }
     const passing = known.isOutbox ? [] : sightings.flatMap((sighting) => sightingDriftOf(sighting, shapes))
     finding.drifts = [...(await driftOf(database, known, shapes)), ...passing]
-    for (const { id, sqlName } of attachedOf(shapes))
-      if (now.publication.major === 14 || (await hasRow(database, sqlName)) !== false) finding.filled.push(id)
+    for (const { id, sqlName, link, birth } of attachedOf(shapes)) {
+      const isSuspect = now.publication.major === 14 && !link.endsWith(`/${birth}`)
+      if (isSuspect || (!known.isOutbox && (await hasRow(database, sqlName)) !== false)) finding.filled.push(id)
+    }
   }
   await database.query('COMMIT')
   await ledger.commit(() => {
@@ -200,9 +202,8 @@ function noteShape(ledger: Ledger, table: FollowedTable, finding: Finding): bool
   return true
 }
 
-/** The rows that a partition brings along are no events, but version 14 may also skip those that follow. */
+/** The rows that a partition brings along are no events, but version 14 may skip those that follow too. */
 function noteOutboxPartition(ledger: Ledger, table: FollowedTable): void {
-  if (ledger.server.major > 14) return
   ledger.addGap(table, {
     reason: `PostgreSQL 14 may have skipped the first events of a new partition of ${table.sqlName}`,
   })
