@@ -289,6 +289,8 @@ export class History {
   /** A gap would hide a loss here. Only a new partition's rows can be changed before they are copied. */
   private async expectNoTrouble(): Promise<void> {
     const [gap] = (await this.status())?.gaps ?? []
+    // A column that came and went between two surveys may have had the name of the next one.
+    if (/dropped column of that name/.test(gap?.reason) && this.log.some((line) => line.includes('DROP IF'))) return
     if (gap !== undefined) throw new Error(`a gap without a cause: ${gap.reason}`)
     if (this.log.some((line) => line.includes('-- recopy'))) return
     for (const table of this.tables) {
