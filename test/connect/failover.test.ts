@@ -5,6 +5,7 @@
 import { expect } from 'chai'
 import { readdirSync, rmSync } from 'node:fs'
 import { freePort } from '#src/tools/bench/free-port.js'
+import { pinToOneServer, withDatabase } from '#src/tools/connect/postgres/database.js'
 import type { Postgres } from '../../bench/support/postgres.js'
 import { Stage } from './stage.js'
 
@@ -49,6 +50,16 @@ describe('the connector on PostgreSQL 14', () => {
     await promote(stage, standby)
     await heal(await reaches('GAP'))
     expect((await records()).slice(2)).to.deep.equal(['d id:2 2,lost -'])
+  })
+
+  it('uses no connection that has reached another run of the server than the first', async () => {
+    const settings = { 'database.url': stage.postgres.url(stage.name) }
+    const task = { name: 'a', settings, store: { client: {}, idOf: String }, signal: new AbortController().signal }
+    const connect = () => withDatabase(task, async () => 'connected').catch((error: Error) => error.message)
+    pinToOneServer(task)
+    expect([await connect(), await connect()]).to.deep.equal(['connected', 'connected'])
+    await stage.postgres.stop().then(() => stage.postgres.start())
+    expect(await connect()).to.contain('another server has its address')
   })
 
   it('gets the later changes of a partition that was filled before it was attached', async () => {

@@ -148,7 +148,10 @@ describe('produce with a schema', () => {
     }
     for (const [type, schema] of Object.entries(schemas)) {
       await topicWith(type, schema)
-      expect(await refusals('--format csv', ['id,size', '1,1.85E+18', '1.85E+11,1']), type).to.have.keys(3)
+      expect(
+        await refusals(`--format csv --rejects ${type}.csv`, ['id,size', '1,1.85E+18', '1.85E+11,1']),
+        type,
+      ).to.have.keys(3)
     }
   })
 

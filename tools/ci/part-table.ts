@@ -254,10 +254,11 @@ export const parts: readonly Part[] = [
       'docs/using/connect.md',
     ],
     steps: {
+      first: ['tools/ci/install-postgres.sh 14 17 18'],
       busy: [
-        'tools/ci/install-postgres.sh 14 17 18 && npm run test:connect',
-        'tools/ci/install-postgres.sh 14 && npm run chaos -- postgres --version 14',
-        'tools/ci/install-postgres.sh 18 && npm run chaos -- postgres --version 18',
+        'npm run test:connect',
+        'npm run chaos -- postgres --version 14',
+        'npm run chaos -- postgres --version 18',
       ],
     },
   },

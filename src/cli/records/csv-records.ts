@@ -8,7 +8,7 @@ import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { visibleInLine } from '#core/base/text/safe-text.js'
 import { countOf } from '../output.js'
 import { CsvRows, invalidRow, type Row } from './csv-rows.js'
-import { cellJson, type CellKinds } from './encode/cell-json.js'
+import { cellJson, type CellKinds, isRounded } from './encode/cell-json.js'
 import { notUtf8 } from './record-json.js'
 import type { Parsed, RecordParser, SourceOptions } from './record-source.js'
 
@@ -107,6 +107,10 @@ function valueOf(row: Row, labels: readonly string[], kinds: readonly CellKinds[
     const label = labels[index]!
     const cell = cells[index] ?? ''
     if (label !== '') {
+      if (kinds !== undefined && isRounded(cell, kinds[index]!)) {
+        const remedy = 'A spreadsheet may have rounded it. Export the column as text, with all its digits.'
+        throw invalidRow(line, `column ${index + 1} has ${shown(cell)}, and needs an integer`, remedy)
+      }
       const json = kinds === undefined ? JSON.stringify(cell) : cellJson(cell, kinds[index]!)
       if (json !== undefined) fields += `${fields === '' ? '' : ','}${label}${json}`
     } else if (cell !== '') {

@@ -23,8 +23,7 @@ export function cellJson(cell: string, kinds: CellKinds): string | undefined {
   if (kinds.size === 0 || kinds.has('text')) return JSON.stringify(cell)
   const word = cell.replace(/^[ \t]+|[ \t]+$/g, '')
   if (word === '') return kinds.has('null') ? 'null' : undefined
-  // A spreadsheet writes a long id as 1.85E+18, and its other digits are gone.
-  const isNumeric = kinds.has('number') || (kinds.has('integer') && !/e/i.test(word))
+  const isNumeric = kinds.has('number') || kinds.has('integer')
   const number = isNumeric ? /^(?:\+|(-))?(?=\.?\d)0*(\d*)(?:\.(\d*))?(e[+-]?\d+)?$/i.exec(word) : null
   if (number !== null) {
     const [, sign = '', whole, fraction, exponent = ''] = number
@@ -32,6 +31,13 @@ export function cellJson(cell: string, kinds: CellKinds): string | undefined {
   }
   if (kinds.has('nested') && /^[[{]/.test(word) && isJson(word)) return word
   return (kinds.has('boolean') ? booleans.get(word.toLowerCase()) : undefined) ?? JSON.stringify(cell)
+}
+
+/** A spreadsheet saves a long id as 1.85E+18, without its other digits. */
+export function isRounded(cell: string, kinds: CellKinds): boolean {
+  return (
+    kinds.has('integer') && !kinds.has('number') && !kinds.has('text') && /^\s*[-+]?[\d.]+e[-+]?\d+\s*$/i.test(cell)
+  )
 }
 
 function isJson(text: string): boolean {

@@ -68,6 +68,26 @@ export function shortHashOf(text: string): string {
   return createHash('sha256').update(text).digest('hex').slice(0, 12)
 }
 
+/** The server that the first connection of each pinned task has reached. */
+const pins = new WeakMap<Task, string | undefined>()
+
+/**
+ * Makes all connections of `task` reach one run of one server, or fail. After a failover, a new connection would
+ * otherwise skip the checks that were made on the first, which may not have noticed anything yet.
+ */
+export function pinToOneServer(task: Task): void {
+  pins.set(task, undefined)
+}
+
+async function checkPin(database: Database, task: Task): Promise<void> {
+  if (!pins.has(task)) return
+  const sql = 'SELECT pg_postmaster_start_time()::text || pg_is_in_recovery() AS stamp'
+  const { stamp } = (await select<{ stamp: string }>(database, sql))[0]!
+  if ((pins.get(task) ?? stamp) !== stamp)
+    throw new Error('PostgreSQL has restarted, or another server has its address')
+  pins.set(task, stamp)
+}
+
 export function withDatabase<Result>(task: Task, act: (database: Database) => Promise<Result>): Promise<Result> {
   return withConnection(task, {}, act)
 }
@@ -78,10 +98,11 @@ export function withReplication<Result>(task: Task, act: (database: Database) =>
 
 /** The task's signal closes the connection, which rejects the query in progress. */
 async function withConnection<Result>(
-  { name, store, settings, signal }: Task,
+  task: Task,
   mode: object,
   act: (database: Database) => Promise<Result>,
 ): Promise<Result> {
+  const { name, store, settings, signal } = task
   const { default: pg } = await import('pg')
   signal.throwIfAborted()
   const url = new URL(settings['database.url']!)
@@ -105,6 +126,7 @@ async function withConnection<Result>(
   try {
     await database.connect()
     await database.query(sessionSql)
+    await checkPin(database, task)
     return await act(database)
   } catch (error) {
     throw isCatalogRace(error) ? new Error(`${error.message}, perhaps because a table was altered meanwhile`) : error

@@ -41,7 +41,7 @@ export async function chosenTables(manager: Manager, name: string, given: readon
   })
 }
 
-/** Resolves to the gaps that those tables still have, and the rows that were sent. `onWait` gets what the connector is doing. */
+/** Resolves to the tables' remaining gaps, and how many rows were sent. `onWait` gets what the connector is doing. */
 export async function repair(
   manager: Manager,
   name: string,

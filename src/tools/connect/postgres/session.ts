@@ -6,7 +6,7 @@ import type { Producer } from '#src/client/index.js'
 import { failure, type Repair, type Task } from '../connector.js'
 import { keepStreaming } from './change-stream.js'
 import { checkContinuity, followFork, moveTo, readTimelines, type Source, startOver } from './continuity.js'
-import { type Database, select, withDatabase, withReplication } from './database.js'
+import { type Database, pinToOneServer, select, withDatabase, withReplication } from './database.js'
 import { inspect } from './inspection.js'
 import { Ledger } from './ledger.js'
 import { ensureTopic } from './output.js'
@@ -20,6 +20,7 @@ import { findWanted } from './wanted-tables.js'
 export async function runSession(given: Task): Promise<void> {
   const ending = new AbortController()
   const task = { ...given, signal: AbortSignal.any([given.signal, ending.signal]) }
+  pinToOneServer(task)
   await withDatabase(task, (database) =>
     withPosition(task, async (producer, stored) => {
       const ledger = await begin(database, task, producer, stored)
