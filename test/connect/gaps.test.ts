@@ -138,6 +138,8 @@ describe("the PostgreSQL connector's shapes and gaps", () => {
     'public.t0 was truncated': 'TRUNCATE t0',
     'public.t0 was detached': 'ALTER TABLE t DETACH PARTITION t0',
     'public.t1 was detached': 'CREATE TABLE t1 PARTITION OF t DEFAULT; INSERT INTO t VALUES (11); DROP TABLE t1',
+    'public.t2 was detached': `CREATE TABLE t2 PARTITION OF t DEFAULT; INSERT INTO t VALUES (11), (12); COMMIT;
+      ALTER TABLE t DETACH PARTITION t2; DELETE FROM t2 WHERE id = 11; ALTER TABLE t ATTACH PARTITION t2 DEFAULT`,
     'may have changed its values': 'ALTER TABLE t ALTER n TYPE int USING n * 100',
     'older ones lack its values': 'ALTER TABLE t ADD m int DEFAULT 5',
     'older records have other keys': 'ALTER TABLE t DROP CONSTRAINT t_pkey, ADD PRIMARY KEY (id, n)',

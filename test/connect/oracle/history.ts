@@ -250,7 +250,10 @@ export class History {
     let sql = printed
     if (away) sql = `ALTER TABLE ${away[2]} RENAME TO ${away[1]}`
     else if (text.includes('Make the column STORED'))
-      sql = `ALTER TABLE ${table.replace(/_.*/, '')} DROP ${/generated column (\w+)/.exec(text)![1]}`
+      // A child that was attached keeps the column when its parent drops it.
+      sql = [table.replace(/_.*/, ''), table]
+        .map((one) => `ALTER TABLE ${one} DROP IF EXISTS ${/generated column (\w+)/.exec(text)![1]}`)
+        .join(';')
     else if (printed?.includes('USING INDEX with'))
       sql = `CREATE UNIQUE INDEX ${index} ON ${table} (k, region); ${printed.replace(/with .*/, index)}`
     else if (printed === undefined)

@@ -95,7 +95,8 @@ export class ChangeRouter {
     const part = begin.lsn < route.fromLsn ? partOf(route.table, begin.lsn) : undefined
     if (begin.lsn < route.fromLsn && part === undefined) return undefined
     this.lastCommitLsn = begin.lsn
-    if (described !== undefined && described.tableId !== change.tableId) this.sightPartition(route.table, described)
+    if (described !== undefined && described.tableId !== change.tableId)
+      this.sightPartition(route.table, described, begin)
     if (route.format === undefined) return this.prepare(route).then(() => this.writeRow(tx, route, change, begin, part))
     return this.writeRow(tx, route, change, begin, part)
   }
@@ -218,12 +219,17 @@ export class ChangeRouter {
       this.sight(table, { layout: { key, columns: forms } })
   }
 
-  private sightPartition(table: FollowedTable, { tableId, schema, name, isFull }: Relation): void {
+  private sightPartition(
+    table: FollowedTable,
+    { tableId, schema, name, isFull }: Relation,
+    { transactionId }: Begin,
+  ): void {
     const shape = this.ledger.shapes.get(table.id)
     if (shape?.kind !== 'p' || table.isOutbox) return
-    const isUnknown = !shape.partitions.some(({ id }) => id === tableId)
-    if (isUnknown) this.sight(table, { partitionId: tableId, name: `${schema}.${name}` })
-    if (isFull && (isUnknown || table.recopy?.partitions?.includes(tableId))) this.ledger.earlyPartitions.add(tableId)
+    if (shape.partitions.some(({ id }) => id === tableId) && !table.recopy?.partitions?.includes(tableId)) return
+    if (!table.sightings?.some((one) => 'partitionId' in one && one.partitionId === tableId))
+      this.sight(table, { partitionId: tableId, name: `${schema}.${name}`, transactionId })
+    if (isFull) this.ledger.earlyPartitions.add(tableId)
   }
 
   private sight(table: FollowedTable, sighting: Sighting): void {

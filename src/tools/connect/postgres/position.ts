@@ -93,7 +93,9 @@ export interface Recopy {
   readonly sinceMs?: number
 }
 
-export type Sighting = { readonly partitionId: number; readonly name: string } | { readonly layout: Layout }
+export type Sighting =
+  /** A new partition, and the transaction of its first change. */
+  { readonly partitionId: number; readonly name: string; readonly transactionId: number } | { readonly layout: Layout }
 
 export function isBefore(one: Cursor, other: Cursor): boolean {
   return one.lsn === other.lsn ? one.changes < other.changes : lsnOf(one.lsn) < lsnOf(other.lsn)
