@@ -49,9 +49,10 @@ export function formerNamesOf(before: Shape, now: Shape, sightings: readonly Sig
 /** Judges what the stream has met. It may have come and gone between the two shapes. */
 export function sightingDriftOf(sighting: Sighting, { before, now }: Shapes): Drift[] {
   if ('partitionId' in sighting) {
-    const link = now.partitions.find(({ id }) => id === sighting.partitionId)?.link
+    const leaf = now.partitions.find(({ id }) => id === sighting.partitionId)
+    const attachment = leaf?.link.split('/').at(-1)
     // A change from before its present attachment shows that it was away in between. Ids have 32 bits, and wrap around.
-    const isThere = link !== undefined && ((sighting.transactionId - Number(link.split('/').at(-1))) | 0) >= 0
+    const isThere = leaf && (attachment === leaf.birth || ((sighting.transactionId - Number(attachment)) | 0) >= 0)
     return isThere ? [] : [{ reason: detachedText(sighting.name, now), isRemoval: true }]
   }
   const { key, columns } = sighting.layout
