@@ -36,28 +36,22 @@ export interface Columns {
   readonly isFull: boolean
 }
 
-function membersJson(fields: readonly Field[], row: Row): string {
-  let json = ''
-  let comma = ''
+function labelOf(name: string, place: number): string {
+  return [place === 0 ? '{' : ',', JSON.stringify(name), ':'].join('')
+}
+
+/** The object lacks its closing brace. */
+function openJson(fields: readonly Field[], row: Row): string {
+  let json = fields.length === 0 ? '{' : ''
   for (const field of fields) {
     const text = row[field.index]
-    json += comma + field.label + (text === null ? 'null' : text === undefined ? field.unavailable : field.toJson(text))
-    comma = ','
+    json += field.label + (text === null ? 'null' : text === undefined ? field.unavailable : field.toJson(text))
   }
   return json
 }
 
-/** Keeps the last text, because many records in a row have the same time. */
-class Times {
-  private timeUs = -1
-  private text = ''
-
-  json(timeUs: number): string {
-    if (timeUs !== this.timeUs)
-      this.text = [`"ts_ms":${Math.floor(timeUs / 1000)}`, `"ts_us":${timeUs}`, `"ts_ns":${timeUs}000`].join()
-    this.timeUs = timeUs
-    return this.text
-  }
+function timesJson(timeUs: number): string {
+  return `"ts_ms":${Math.floor(timeUs / 1000)},"ts_us":${timeUs},"ts_ns":${timeUs}000`
 }
 
 export class TableFormat implements Format {
@@ -69,18 +63,22 @@ export class TableFormat implements Format {
   private readonly keyEnd: string
   /** The fields of `source` that never change. */
   private readonly source: string
-  private readonly committed = new Times()
-  private readonly processed = new Times()
+  /** The texts before and after `lsn`, which many records in a row share. `join` makes them flat, and quick to copy. */
+  private middle = { timeUs: -1, transactionId: null as number | null, text: '' }
+  private end = { nowMs: -1, op: '', text: '' }
 
   constructor(task: Task, table: FollowedTable, db: string, { columns, key, isFull }: Columns) {
     this.topic = table.topic
     this.fields = columns.map(({ name, type }, index) => ({
       index,
-      label: `${JSON.stringify(name)}:`,
+      label: labelOf(name, index),
       toJson: converterOf(type, task.settings['decimal.handling.mode']!),
       unavailable: unavailableJson(type),
     }))
-    this.key = key.map((name) => this.fields[columns.findIndex((column) => column.name === name)]!)
+    this.key = key.map((name, place) => ({
+      ...this.fields[columns.findIndex((column) => column.name === name)]!,
+      label: labelOf(name, place),
+    }))
     this.isFull = isFull
     this.keyEnd =
       table.parentId === undefined ? '}' : `,"__dbz__physicalTableIdentifier":${JSON.stringify(table.sqlName)}}`
@@ -96,11 +94,11 @@ export class TableFormat implements Format {
   }
 
   rowJson(row: Row): string {
-    return `{${membersJson(this.fields, row)}}`
+    return `${openJson(this.fields, row)}}`
   }
 
   keyJson(row: Row): string | null {
-    return this.key.length === 0 ? null : `{${membersJson(this.key, row)}${this.keyEnd}`
+    return this.key.length === 0 ? null : openJson(this.key, row) + this.keyEnd
   }
 
   recordsOf(before: Row | undefined, after: Row | undefined, origin: Origin): ProducerRecord[] {
@@ -139,9 +137,14 @@ export class TableFormat implements Format {
     after: string | null,
     { lsn, timeUs, transactionId }: Origin,
   ): ProducerRecord {
-    const place = `"snapshot":"${transactionId === null}","txId":${transactionId},"lsn":${lsn}`
-    const source = `"source":{${this.source},${this.committed.json(timeUs)},${place}}`
-    const end = `"transaction":null,"op":"${op}",${this.processed.json(Date.now() * 1000)}`
-    return { topic: this.topic, key, value: `{"before":${before},"after":${after},${source},${end}}` }
+    if (this.middle.timeUs !== timeUs || this.middle.transactionId !== transactionId) {
+      const place = `"snapshot":"${transactionId === null}","txId":${transactionId},"lsn":`
+      this.middle = { timeUs, transactionId, text: [`,"source":{${this.source}`, timesJson(timeUs), place].join() }
+    }
+    const nowMs = Date.now()
+    if (this.end.nowMs !== nowMs || this.end.op !== op)
+      this.end = { nowMs, op, text: [`},"transaction":null,"op":"${op}"`, `${timesJson(nowMs * 1000)}}`].join() }
+    const start = before === null ? '{"before":null,"after":' : `{"before":${before},"after":`
+    return { topic: this.topic, key, value: `${start}${after}${this.middle.text}${lsn}${this.end.text}` }
   }
 }
