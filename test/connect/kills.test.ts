@@ -140,16 +140,17 @@ describe('the PostgreSQL connector under kill -9', () => {
     await underLoad(write, async () => {
       await untilCopying()
       await replaceWorker()
+      await worker.logs('continuing after the key')
       await untilCopying()
       await postgres.kill()
       await worker.logs('restarting')
       await postgres.start()
+      await worker.logs('continuing after the key', 2)
       await untilCopying()
       await brokers.cluster.brokers[1]!.kill()
       await worker.logs('following')
       await brokers.cluster.brokers[1]!.start()
     })
-    expect(worker.stderr.split('continuing after the key')).to.have.length.above(2)
     await expectExact()
   })
 
