@@ -125,7 +125,11 @@ export class Runner {
     const isIdle = (): boolean => ['PAUSED', 'STOPPED', 'FAILED'].includes(this.status.state) && !task.signal.aborted
     if (!isIdle()) return
     // `measure` warns if the database or the broker can't be reached.
-    await kind.protect?.(task).catch(() => {})
+    const protecting = kind.protect?.(task).catch((error: unknown) => {
+      if (!isTransient(error)) throw error
+    })
+    await this.chore('check its tables', protecting)
+    // The status keeps its last gaps until the position can be read.
     const gaps = await kind.gaps?.(task).catch(() => undefined)
     if (gaps !== undefined && isIdle()) this.reportGaps(gaps)
   }

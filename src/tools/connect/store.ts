@@ -133,7 +133,7 @@ export class Store {
   }
 
   async delete(name: string): Promise<void> {
-    // A source keeps a record for each of its tables.
+    // A source keeps a record for each of its tables. An unreadable position must not prevent a forced deletion.
     const { tables = [] } = (await this.position<{ tables?: { id: number }[] }>(name).catch(() => undefined)) ?? {}
     for (const { id } of tables) await this.state.delete(`position/${name}/${id}`)
     for (const key of [`position/${name}`, `status/${name}`]) await this.state.delete(key)

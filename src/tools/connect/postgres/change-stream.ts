@@ -30,6 +30,7 @@ export async function keepStreaming(task: Task, ledger: Ledger): Promise<never> 
     await ledger.until(() => firstCopiesOf(ledger).length === 0)
     task.log(`following changes from ${ledger.position.lsn}`)
   }
+  // It fails only when the run ends, whose own error is reported.
   announce().catch(() => {})
   return withDatabase(task, async (database) => {
     for (;;) {

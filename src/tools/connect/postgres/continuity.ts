@@ -110,7 +110,7 @@ export function followFork(task: Task, ledger: Ledger, forkLsn: string): void {
   for (const table of position.tables) {
     table.parts = undefined
     if (table.parentId === undefined)
-      ledger.addGap(table, { reason: `${what}, so records of ${table.sqlName} may tell of changes that it lacks` })
+      ledger.addGap(table, { reason: `${what}, so records of ${table.sqlName} may have changes that were lost` })
   }
   if (task.settings['outbox.messages']) ledger.addGap(undefined, { reason: `${what}, whose events may have been sent` })
 }

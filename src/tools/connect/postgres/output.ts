@@ -12,7 +12,7 @@ import { outboxTopicOf } from './outbox.js'
 import type { FollowedTable } from './position.js'
 
 interface Target {
-  /** It differs from the name that was asked for if another topic stands in. */
+  /** It differs from the name that was asked for if another topic takes its records. */
   readonly name: string
   readonly maxBytes: number
   readonly needsKeys: boolean

@@ -86,7 +86,7 @@ export interface CopiedPart {
 }
 
 export interface Recopy {
-  /** Tells a request apart from one that came while the copy ran. */
+  /** Distinguishes a request from one that came while the copy ran. */
   readonly id: string
   /** Only these partitions are compared, with the records since `sinceMs`. */
   readonly partitions?: readonly number[]
