@@ -180,6 +180,14 @@ describe("the PostgreSQL connector's shapes and gaps", () => {
     await heal(trace)
   })
 
+  it("warns while paused if it can't check its tables", async () => {
+    await start().logs('following')
+    await call('PUT', '/pause').then(() => reaches('PAUSED'))
+    await stage.broker.client.topic(`_connector_state-${stage.name}`).put(`position/${stage.name}`, { version: 99 })
+    await stage.worker.logs("can't check its tables")
+    expect(stage.worker.stderr).to.match(/can't check its tables: .*not in format 1 or 2/)
+  })
+
   it('follows a renamed table, and lists at most 5 gaps of a table until they are accepted', async () => {
     await start().logs('following')
     await sql("ALTER TABLE items RENAME TO things; INSERT INTO things VALUES (2, 'b')")
