@@ -370,8 +370,13 @@ export const parts: readonly Part[] = [
     name: 'bundle',
     job: 'packages',
     when: 'occasional',
-    paths: ['src/client/', 'native-free-core/client/', 'native-free-core/base/errors/'],
-    steps: { busy: ['npm run check:packages -- browser'] },
+    paths: [
+      'src/client/',
+      'native-free-core/client/',
+      'native-free-core/base/errors/',
+      'native-free-core/wire/schemas/',
+    ],
+    steps: { busy: ['npm run check:packages -- browser size'] },
   },
   {
     name: 'executable',

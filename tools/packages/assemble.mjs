@@ -10,7 +10,7 @@ import { emitDeclarations, rollUp } from './declarations.mjs'
 import { packages } from './package-list.mjs'
 
 /** These files lose their white space, a quarter of their size. Their names stay, for stack traces. */
-const compacted = ['index.js', 'flow.js', 'schemas.js']
+const compacted = ['index.js', 'browser.js', 'flow.js', 'schemas.js']
 const compact = { minifyWhitespace: true, minifySyntax: true, lineLimit: 120, target: 'es2022' }
 
 export async function assemblePackages() {
