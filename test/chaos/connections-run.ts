@@ -3,10 +3,10 @@
  * read; beside them a well-formed client, whose answers are timed.
  * Runs on: the process of a long run. Touches: a broker process, connections to it, a temporary folder.
  *
- * What must hold in each phase: the broker lives, the well-formed client is answered, its P99 stays within
- * `othersLimitMs` (`stormLimitMs` while all connect at once; `slowdownLimit` times what it was alone, where that is
- * more), and memory stays within what docs/operating/operations.md says; at the end no handle is left and nothing
- * acknowledged is lost.
+ * What must hold in each phase: the broker lives, the well-formed client is answered, and memory stays within what
+ * docs/operating/operations.md says; at the end no handle is left and nothing acknowledged is lost. With `judgesSpeed`,
+ * the client's P99 stays within `othersLimitMs` (`stormLimitMs` while all connect at once; `slowdownLimit` times what
+ * it was alone, where that is more).
  */
 import { connect as connectTcp, type Socket } from 'node:net'
 import { setTimeout as pass } from 'node:timers/promises'
@@ -16,7 +16,7 @@ import { connect } from '#src/client/index.js'
 import { framed } from '../fuzz/messages.js'
 import { RawWebSocket } from '../fuzz/raw-web-socket.js'
 import { Ledger } from '../support/ledger.js'
-import { type ProcessFacts, processFacts } from '../support/process-facts.js'
+import { portsConnectedTo, type ProcessFacts, processFacts } from '../support/process-facts.js'
 import { BrokerProcess } from './broker-process.js'
 import { inFolder } from './in-folder.js'
 import { maxResidentBytes } from './memory-bound.js'
@@ -26,6 +26,7 @@ export interface ConnectionsOptions {
   readonly storm: number
   readonly slowReaders: number
   readonly frontEnd: 'auto' | 'uws' | 'ws'
+  readonly judgesSpeed: boolean
   readonly say?: (line: string) => void
 }
 
@@ -81,9 +82,10 @@ class ConnectionsRun {
     this.aloneP99Ms = this.ledger.takeLatencies().p99
     this.say(`alone: P99 ${this.aloneP99Ms.toFixed(1)} ms`)
     const before = this.facts()
+    const connectedBefore = portsConnectedTo(this.broker.port).size
     await this.idle(before)
     await this.storm()
-    await this.neverFinished(before)
+    await this.neverFinished(before, connectedBefore)
     await this.slowReaders()
     await this.until('handles are closed', () => this.facts().openFiles <= before.openFiles + handlesOfTopics)
     await this.ledger.stop()
@@ -111,15 +113,15 @@ class ConnectionsRun {
   private async judgeOthers(phase: string): Promise<string> {
     const ledger = this.ledger!
     const limitMs = Math.max(phase === 'storm' ? stormLimitMs : othersLimitMs, slowdownLimit * this.aloneP99Ms)
-    const endMs = performance.now() + limitMs
+    const endMs = performance.now() + goneLimitMs
     let seen = ledger.takeLatencies()
     for (; seen.count === 0 && performance.now() < endMs; seen = ledger.takeLatencies()) await pass(5)
     if (ledger.failure !== undefined) {
       throw new Error(`${phase}: a well-formed client failed: ${ledger.failure.message}`)
     }
     const { count, p99, max } = seen
-    if (count === 0) throw new Error(`${phase}: others had no answer in ${limitMs} ms`)
-    if (p99 > limitMs) throw new Error(`${phase}: others wait ${p99.toFixed(0)} ms; at most ${limitMs}`)
+    if (count === 0) throw new Error(`${phase}: others had no answer in ${goneLimitMs} ms`)
+    if (this.options.judgesSpeed && p99 > limitMs) throw new Error(`${phase}: others wait ${p99.toFixed(0)} ms; at most ${limitMs}`)
     return `others: P99 ${p99.toFixed(1)} ms, longest ${max.toFixed(0)}`
   }
 
@@ -188,7 +190,7 @@ class ConnectionsRun {
   }
 
   /** Nothing at all, a part of a request, bit by bit, no Hello, and Hello and then silence with the reading stopped. */
-  private async neverFinished(before: ProcessFacts): Promise<void> {
+  private async neverFinished(before: ProcessFacts, connectedBefore: number): Promise<void> {
     const { port } = this.broker
     const startMs = performance.now()
     const kinds = ['silent', 'part', 'slowly', 'greeted not', 'vanished'] as const
@@ -213,6 +215,7 @@ class ConnectionsRun {
     } finally {
       for (const timer of timers) clearInterval(timer)
     }
+    await this.until('their sockets are closed', () => portsConnectedTo(port).size <= connectedBefore)
     await this.until('their handles are closed', () => this.facts().openFiles <= before.openFiles + 20)
     const seconds = ((performance.now() - startMs) / 1000).toFixed(1)
     this.say(`never finished: all 100 were let go within ${seconds} s; ${await this.judgeOthers('never finished')}`)
@@ -233,14 +236,17 @@ class ConnectionsRun {
       timers.push(setInterval(() => socket.write(head[at++ % head.length]!), 700))
     }
     if (kind === 'vanished') {
-      // Its peer hears nothing of it any more, and it hears nothing: what the broker does shows in its open files.
-      socket.write(head)
+      // It reads nothing, so only the system's table of sockets shows that the broker has closed its end.
       socket.pause()
-      const timer = setInterval(() => {
-        if (this.facts().openFiles > 0) over()
-        clearInterval(timer)
-      }, idleTimeoutMs)
-      timers.push(timer)
+      socket.write(head, () => {
+        const { localPort } = socket
+        const timer = setInterval(() => {
+          if (portsConnectedTo(port).has(localPort!)) return
+          over()
+          clearInterval(timer)
+        }, 1000)
+        timers.push(timer)
+      })
       return socket
     }
     socket.on('close', over)

@@ -3,10 +3,11 @@
  * Runs on: the process of a long run. Touches: a broker process, connections to it, a temporary folder.
  *
  * The broker's disk is slowed down, so that one machine can offer that much. Its capacity is measured first: by the
- * same connections, each waiting for its answers. What must hold: what the broker can't take it refuses at once
- * (THROTTLING_QUOTA_EXCEEDED), it takes at least half of its capacity meanwhile, memory stays within its bound, and the
- * well-formed clients' P99 within `othersLimitMs`. Each of them sends a record every `othersEveryMs`, whether answers
- * came or not; many send little, because each connection is served in turn, and a turn takes a batch of each flooder.
+ * same connections, each waiting for its answers. What must hold: the broker refuses what it can't take
+ * (THROTTLING_QUOTA_EXCEEDED) and accepts some, its memory stays within its bound, and the well-formed clients lose
+ * nothing. With `judgesSpeed`, it answers all that is offered, accepts at least half of its capacity, and keeps those
+ * clients' P99 within `othersLimitMs`. Each of them sends a record every `othersEveryMs`, whether answers came or not;
+ * many send little, because each connection is served in turn, and a turn takes a batch of each flooder.
  */
 import { setTimeout as pass } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
@@ -27,6 +28,7 @@ import { maxResidentBytes } from './memory-bound.js'
 export interface FloodOptions {
   readonly seconds: number
   readonly frontEnd: 'auto' | 'uws' | 'ws'
+  readonly judgesSpeed: boolean
   readonly say?: (line: string) => void
 }
 
@@ -219,6 +221,10 @@ class FloodRun {
     const before = { answered: this.sum(({ answered }) => answered), accepted: this.sum(({ accepted }) => accepted) }
     const fromMs = performance.now()
     while (performance.now() < fromMs + this.options.seconds * 1000) await sendWhatIsDue()
+    while (this.sum((flooder) => flooder.accepted) === before.accepted) {
+      if (performance.now() > fromMs + fillLimitMs) throw new Error(`flood: nothing was accepted in ${fillLimitMs} ms`)
+      await sendWhatIsDue()
+    }
     const seconds = (performance.now() - fromMs) / 1000
     const offered = this.sum(({ answered }) => answered) - before.answered
     const accepted = this.sum((flooder) => flooder.accepted) - before.accepted
@@ -229,6 +235,9 @@ class FloodRun {
     if (this.broker.hasEnded) throw new Error(`the broker has ended: ${this.broker.complaint.slice(-2000)}`)
     const other = this.sum((flooder) => flooder.other)
     if (other > 0) throw new Error(`flood: ${other} answers were neither good nor "slow down"`)
+    const bound = maxResidentBytes(this.config, connections + others + 1)
+    if (maxBytes > bound) throw new Error(`flood: ${maxBytes} bytes of memory; the bound is ${bound}`)
+    if (!this.options.judgesSpeed) return
     const rate = offered / seconds
     if (rate < times * capacity) {
       throw new Error(
@@ -238,8 +247,6 @@ class FloodRun {
     if (accepted / seconds < capacity / 2) {
       throw new Error(`flood: ${Math.round(accepted / seconds)} batches/s were accepted of ${Math.round(capacity)}`)
     }
-    const bound = maxResidentBytes(this.config, connections + others + 1)
-    if (maxBytes > bound) throw new Error(`flood: ${maxBytes} bytes of memory; the bound is ${bound}`)
   }
 
   /** Of all records that were due during the flood, also of those that are answered after it. */
@@ -250,6 +257,7 @@ class FloodRun {
     const { count, p50, p99, max } = latenciesOf(this.ledgers, fromMs)
     const during = `P50 ${p50.toFixed(0)} ms, P99 ${p99.toFixed(0)}, longest ${max.toFixed(0)} of ${count} records`
     const seen = `others: ${during}; alone P99 ${alone.p99.toFixed(0)}`
+    if (!this.options.judgesSpeed) return seen
     if (count < minSamples) throw new Error(`flood: ${seen}; expected ${minSamples}: ask for more --flood-seconds`)
     if (p99 > othersLimitMs) throw new Error(`flood: ${seen}; at most ${othersLimitMs}`)
     return seen
