@@ -8,9 +8,11 @@ import { checkOptions, hasFlag, numberOption } from '../support/options.js'
 import { Random, seedOfRun } from '../../bench/support/random.js'
 import { runJournalHistory } from './journal-history.js'
 import { runLogHistory } from './log-history.js'
+import { budgetUsage, Seeds } from './seeds.js'
 
 checkOptions(`npm run chaos -- core [options]: histories of a journal alone, and of a partition's log alone
   --histories N   how many of each (1000)
+  ${budgetUsage}, for each
   --seed N        of the first one; each next one has the next (by chance)
   --journal-only  no histories of a log
   --log-only      no histories of a journal`)
@@ -25,7 +27,8 @@ function play(what: string, flag: string, run: (random: Random) => void): number
   const seconds = (): string => ((performance.now() - startMs) / 1000).toFixed(1)
   let failed = 0
   let toldMs = startMs
-  for (let seed = firstSeed; seed < firstSeed + histories; seed++) {
+  const seeds = new Seeds(`core ${flag}`, firstSeed, histories)
+  for (const seed of seeds) {
     try {
       run(new Random(seed))
     } catch (error) {
@@ -35,10 +38,10 @@ function play(what: string, flag: string, run: (random: Random) => void): number
     }
     if (performance.now() - toldMs < toldEveryMs) continue
     toldMs = performance.now()
-    console.log(`  ${what}: ${seed - firstSeed + 1} in ${seconds()} s`)
+    console.log(`  ${what}: ${seeds.toString()} in ${seconds()} s`)
   }
   console.log(
-    `chaos core: ${histories} histories of ${what} from seed ${firstSeed}, ${failed} failed, in ${seconds()} s`,
+    `chaos core: histories of ${what}: ${seeds.toString()}, ${failed} failed, in ${seconds()} s`,
   )
   return failed
 }

@@ -4,10 +4,12 @@
  */
 import { checkOptions, hasFlag, numberOption } from '../support/options.js'
 import { Random, seedOfRun } from '../../bench/support/random.js'
+import { budgetUsage, Seeds } from './seeds.js'
 import { StorageHistory } from './storage-history.js'
 
 checkOptions(`npm run chaos -- storage [options]: the storage test's histories, many more of them
   --histories N   how many (1000)
+  ${budgetUsage}
   --seed N        of the first one; each next one has the next (by chance)
   --errors        the disk also answers EIO and ENOSPC
   --churn         topics are made and deleted all the time
@@ -17,8 +19,7 @@ checkOptions(`npm run chaos -- storage [options]: the storage test's histories, 
   --steps N       of a life (150)
   --verbose       tells of each step`)
 
-const histories = numberOption('--histories', 1000)
-const firstSeed = numberOption('--seed', seedOfRun())
+const seeds = new Seeds('storage', numberOption('--seed', seedOfRun()), numberOption('--histories', 1000))
 const isVerbose = hasFlag('--verbose')
 const errors = hasFlag('--errors')
 const shortSegments = hasFlag('--segments')
@@ -27,7 +28,7 @@ const coordinators = hasFlag('--coordinators')
 const startMs = performance.now()
 let failed = 0
 
-for (let seed = firstSeed; seed < firstSeed + histories; seed++) {
+for (const seed of seeds) {
   const faults = { errors, shortSegments, churn, coordinators }
   const options = { lives: numberOption('--lives', 4), steps: numberOption('--steps', 150), ...faults }
   try {
@@ -40,5 +41,5 @@ for (let seed = firstSeed; seed < firstSeed + histories; seed++) {
   }
 }
 const seconds = ((performance.now() - startMs) / 1000).toFixed(1)
-console.log(`chaos storage: ${histories} histories from seed ${firstSeed}, ${failed} failed, in ${seconds} s`)
+console.log(`chaos storage: ${seeds.toString()}, ${failed} failed, in ${seconds} s`)
 process.exitCode = failed === 0 ? 0 : 1

@@ -6,10 +6,13 @@ import { installNativeCrc32c } from '#workers/shared/native-crc32c.js'
 import { checkOptions, chosenOption, hasFlag, numberOption } from '../support/options.js'
 import { seedOfRun } from '../../bench/support/random.js'
 import { seedsToTry } from './canary-seeds.js'
+import { budgetUsage, Seeds } from './seeds.js'
 
 export interface Simulation {
   /** Its name in tools/runs/run-table.ts. */
   readonly name: string
+  /** The flag that has chosen another kind of history, with a space before it. */
+  readonly flag?: string
   readonly about: string
   /** Further lines of its help. */
   readonly moreOptions?: string
@@ -22,25 +25,24 @@ export async function runSeeds(simulation: Simulation): Promise<void> {
   checkOptions(`npm run simulate -- ${simulation.name} [options]: ${simulation.about}, once for each seed
   --seed N        the first seed (by chance; 1 with --canaries)
   --seeds N       how many (200)
+  ${budgetUsage}
   --canaries      puts in each known mistake, and finds a seed that shows it
   --only NAME     one canary${simulation.moreOptions ?? ''}`)
   const seedCount = numberOption('--seeds', 200)
   installNativeCrc32c()
   if (hasFlag('--canaries')) await searchCanaries(simulation, seedCount)
-  else
-    console.log(
-      `simulate ${simulation.name}: ${await play(simulation, numberOption('--seed', seedOfRun()), seedCount)}`,
-    )
+  else await play(simulation, seedCount)
 }
 
-async function play({ runHistory }: Simulation, firstSeed: number, seedCount: number): Promise<string> {
+async function play({ name: run, flag = '', runHistory }: Simulation, seedCount: number): Promise<void> {
+  const seeds = new Seeds(run + flag, numberOption('--seed', seedOfRun()), seedCount)
   const sums = new Map<string, number>()
-  for (let seed = firstSeed; seed < firstSeed + seedCount; seed++) {
+  for (const seed of seeds) {
     const counts = await runHistory(seed)
     for (const [name, count] of Object.entries(counts)) sums.set(name, (sums.get(name) ?? 0) + count)
   }
   const figures = Array.from(sums, ([name, sum]) => `${sum} ${name}`).join(', ')
-  return `${seedCount} seeds from ${firstSeed} passed in ${(performance.now() / 1000).toFixed(1)} s: ${figures}`
+  console.log(`simulate ${run}${flag}: ${seeds.toString()} passed in ${(performance.now() / 1000).toFixed(1)} s: ${figures}`)
 }
 
 async function searchCanaries(simulation: Simulation, seedCount: number): Promise<void> {

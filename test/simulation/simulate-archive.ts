@@ -15,6 +15,7 @@ const hasMistakes = hasFlag('--mistakes')
 
 await runSeeds({
   name: 'archive',
+  flag: hasMistakes ? ' --mistakes' : '',
   about: 'backups, restores, tiering and two regions',
   moreOptions: '\n  --mistakes      operators take over, undelete and promote at any moment',
   runHistory: hasMistakes ? runMistakesHistory : runArchiveHistory,

@@ -9,10 +9,12 @@ import { groupCanaries, withGroupCanary } from './groups/group-canaries.js'
 import { type GroupHistory, runGroupHistory } from './groups/group-history.js'
 import { grpcCanaries } from './groups/grpc-canaries.js'
 import { kafkaCanaries } from './groups/kafka-canaries.js'
+import { budgetUsage, Seeds } from './seeds.js'
 
 checkOptions(`npm run simulate -- groups [options]: the coordinator of consumer groups, once for each seed
   --seed N        the first seed (by chance; 1 with --canaries)
   --seeds N       how many (1000)
+  ${budgetUsage}
   --most N        ends after so many failing seeds (5)
   --kafka         with Kafka's members of both protocols beside our own
   --grpc          with members that brokers host for gRPC clients, often on two brokers at once
@@ -25,27 +27,26 @@ const clientsFlag = clients === 'streambus' ? '' : ` --${clients}`
 const startMs = performance.now()
 
 function play(): number {
-  const firstSeed = numberOption('--seed', seedOfRun())
+  const seeds = new Seeds(`groups${clientsFlag}`, numberOption('--seed', seedOfRun()), seedCount)
   const sum = { steps: 0, crashes: 0, checkpoints: 0, replays: 0 }
   let failures = 0
-  let slowestMs = 0
-  for (let seed = firstSeed; seed < firstSeed + seedCount && failures < maxFailures; seed++) {
+  for (const seed of seeds) {
     try {
       const history: GroupHistory = runGroupHistory(seed, '', clients)
       sum.steps += history.steps
       sum.crashes += history.crashes
       sum.checkpoints += history.checkpoints
       sum.replays += history.replays
-      slowestMs = Math.max(slowestMs, history.settledMs)
     } catch (error) {
       failures++
       console.error(error instanceof Error ? error.message : error)
       console.error(`  replay: npm run simulate -- groups --seeds 1 --seed ${seed}${clientsFlag}\n`)
+      if (failures >= maxFailures) break
     }
   }
   const seconds = ((performance.now() - startMs) / 1000).toFixed(1)
   console.log(
-    `simulate groups: ${seedCount} seeds from ${firstSeed}, ${failures} failed, ${sum.steps} requests, ` +
+    `simulate groups${clientsFlag}: ${seeds.toString()}, ${failures} failed, ${sum.steps} requests, ` +
       `${sum.crashes} crashes, ${sum.checkpoints} checkpoints, ${sum.replays} replays, in ${seconds} s`,
   )
   return failures

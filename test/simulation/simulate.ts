@@ -12,10 +12,12 @@ import { type Canary, canaries, canaryNamed } from './canaries.js'
 import { realNowMs } from './globals.js'
 import { type FaultKind, faultKinds } from './plan.js'
 import { type Failure, firstFailure, neededFaults, runSeed, type SeedOptions } from './run-seed.js'
+import { budgetUsage, Seeds } from './seeds.js'
 
 const usage = `npm run simulate -- [options]: a whole broker in one thread, once for each seed
   --seed N              the first seed; without --seeds that one alone (without it: by chance)
   --seeds N             how many (1000; 2000 for --canaries)
+  ${budgetUsage.replace('N ', 'N       ')}
   --without KIND,KIND   leaves kinds of fault out, of:
                         ${faultKinds.join(', ')}
   --canary NAME         puts a mistake in; test/simulation/README.md has their names
@@ -53,7 +55,8 @@ function kindsOf(text: string | undefined): Set<FaultKind> {
   return kinds
 }
 
-const isReplay = args.includes('--seed') && !args.includes('--seeds')
+const hasBudget = args.includes('--seconds')
+const isReplay = args.includes('--seed') && !args.includes('--seeds') && !hasBudget
 const firstSeed = numberOf('--seed', args.includes('--canaries') ? 1 : seedOfRun())
 const seedCount = numberOf('--seeds', isReplay ? 1 : args.includes('--canaries') ? 2000 : 1000)
 const shownEvents = numberOf('--events', 40)
@@ -82,7 +85,8 @@ function flags(): string {
 async function runAll(first: number, count: number): Promise<Sum> {
   const sum: Sum = { seeds: 0, steps: 0, batches: 0, crashes: 0, failures: [] }
   const { stackTraceLimit } = Error
-  for (let seed = first; seed < first + count && sum.failures.length < maxFailures; seed++) {
+  for (const seed of new Seeds('broker', first, count)) {
+    if (sum.failures.length >= maxFailures) break
     Error.stackTraceLimit = 0
     const outcome = await runSeed(seed, options)
     Error.stackTraceLimit = stackTraceLimit
@@ -130,7 +134,7 @@ function inChild(first: number, count: number): Promise<Sum> {
 }
 
 async function runInProcesses(): Promise<Sum> {
-  if (processCount === 1) return runAll(firstSeed, seedCount)
+  if (processCount === 1 || hasBudget) return runAll(firstSeed, seedCount)
   const part = Math.ceil(seedCount / processCount)
   const starts = Array.from({ length: processCount }, (_, index) => index * part)
   const sums = await Promise.all(
