@@ -181,6 +181,11 @@ export class MetadataNode {
     return this.confState.voters
   }
 
+  /** A founder begins in term 1, and the first election ends that term. */
+  get isFounder(): boolean {
+    return this.term === 1 && this.voters.includes(this.raft.id)
+  }
+
   /** The leader's raft id, or 0 if no leader is known. */
   get leaderId(): number {
     return this.softState.leader

@@ -151,7 +151,9 @@ export class Quorum {
     // Together with the node's tick that follows, this triggers a leader's heartbeat.
     if (this.quiescence.isQuiet) this.wake(clusterHeartbeatTicks - 1)
     this.idleWith = undefined
-    if (++this.now === this.campaignAt && node.leaderId === 0) node.campaign()
+    // A new cluster has no leader to wait for. Its founder tries at every other tick, since the others may start later.
+    const isFounding = ++this.now < ticksPerElection && this.now % 2 === 1 && node.isFounder
+    if ((isFounding || this.now === this.campaignAt) && node.leaderId === 0) node.campaign()
     if (node.isLeader) return this.lead()
     this.leadsSince = this.now
     this.lastContactAt.clear()

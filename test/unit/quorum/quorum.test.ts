@@ -19,10 +19,10 @@ class Network {
   packets: { from: number; to: number; bytes: Uint8Array }[] = []
   private readonly instance = newRaftInstance(1)
 
-  constructor(size: number) {
+  constructor(size: number, ticks = 40) {
     this.start(0, copyIdOf(1, 0), { snapshot: founded(size), hardState: { term: 1, vote: 0, commit: 1 }, entries: [] })
     for (let id = 1; id < size; id++) this.start(id, copyIdOf(1, id), blank)
-    this.tick(40)
+    this.tick(ticks)
   }
 
   start(from: number, raftId: number, restored: RestoredRaft): void {
@@ -81,6 +81,11 @@ class Network {
 }
 
 describe('the metadata quorum', () => {
+  it('elects the founder of a new cluster without waiting for an election timeout', () => {
+    const network = new Network(3, 1)
+    expect(network.brokers.map(({ quorum }) => quorum.status.leader)).to.deep.equal([0, 0, 0])
+  })
+
   it('elects a leader within three ticks when the old one is known to be down, and proposes again', () => {
     const network = new Network(3)
     network.down.add(0)
