@@ -16,8 +16,8 @@ const versions = { 22: '22.23.3', 24: '24.21.0' }
 
 /** Threads, files and native modules, and whole brokers with their clients. */
 const closestToNode = [
-  /\/unit\/(broker|disk|metadata-worker|peer|read|ring|sync|workers-shared)\//,
-  /\/scenario\/(client-faults|data-vector|in-process|kill|security)\./,
+  /\/(unit|slow)\/(broker|disk|metadata-worker|peer|read|ring|sync|workers-shared)\//,
+  /\/(scenario|slow)\/(client-faults|data-vector|in-process|kill|security)\./,
 ]
 
 /**
@@ -26,7 +26,7 @@ const closestToNode = [
  */
 const shortForms = {
   22: closestToNode,
-  24: [...closestToNode, /\/unit\/(client|gateway|http|jobs|kafka|tickets)\//, /\/scenario\/start-points\./],
+  24: [...closestToNode, /\/(unit|slow)\/(client|gateway|http|jobs|kafka|tickets)\//, /\/scenario\/start-points\./],
 }
 
 function main(args) {

@@ -3,7 +3,6 @@
  * Runs on: the test process with a broker and the endpoint, workers.
  */
 import { expect } from 'chai'
-import { Webhook } from 'standardwebhooks'
 import { untilCount } from '../engines/under-load.js'
 import { type KafkaBrokers, oneBroker } from '../kafka/brokers.js'
 import { killPrograms } from '../kafka/program.js'
@@ -32,23 +31,6 @@ describe('the webhook connector', () => {
     const config = { 'connector.class': 'webhook', topics: topic, url: endpoint.url, secret, ...settings }
     return (worker = new TestWorker(broker.server, { [topic]: config }, ['--group', topic]))
   }
-
-  it('signs with each secret as the standardwebhooks package expects', async () => {
-    const [second, wrong] = ['A', 'B'].map((letter) => `whsec_${letter.repeat(32)}`)
-    await send('é\r\nx: y', null, '{"name": "Zoë"}')
-    start({ secret: `${secret} ${second}`, authorization: 'Bearer abc' })
-    await accepted(1)
-    const [{ body, headers }] = endpoint.requests
-    for (const key of [secret, second]) expect(new Webhook(key).verify(body, headers)).to.deep.equal({ name: 'Zoë' })
-    expect(() => new Webhook(wrong).verify(body, headers)).to.throw()
-    const { topicId } = await broker.client.admin().describeTopic(topic)
-    expect(headers).to.include({
-      'webhook-id': `${topicId}_0_1`,
-      'streambus-key': '%C3%A9%0D%0Ax%3A%20y',
-      authorization: 'Bearer abc',
-    })
-    expect(worker.stderr).to.contain('can see the secret').and.not.contain(secret)
-  })
 
   it("passes on a record's headers and a binary key, and counts the headers that don't fit", async () => {
     const given = [

@@ -311,7 +311,7 @@ export function unauthenticatedConnectionBytes({ frontEnd, maxUnauthenticatedCon
 
 /**
  * The most memory that rings, queues and sockets can take, in bytes. docs/operating/operations.md explains the sum, and
- * test/unit/gateway/parity.test.ts measures it. A connection may hold an unfinished frame of its client, two frames of
+ * test/slow/gateway/parity.test.ts measures it. A connection may hold an unfinished frame of its client, two frames of
  * requests that wait for their turn, and what the client does not read.
  */
 export function memoryBoundBytes(config: BrokerConfig, shardCount: number, connectionCount: number): number {

@@ -6,7 +6,7 @@ import { readFileSync } from 'node:fs'
 import { expect } from 'chai'
 import { flow } from '#src/client/flow/index.js'
 import { commitOffsets } from '#src/client/processing/group-calls.js'
-import { failureOf, OneBroker } from './one-broker.js'
+import { failureOf, OneBroker } from '../flow/one-broker.js'
 
 describe("a flow's stored format", () => {
   const at = new OneBroker()

@@ -22,7 +22,7 @@ import { type Random, seedOfRun, withSeedAsync } from '../../bench/support/rando
 import { type ConnectionPlan, TcpProxy } from '../support/tcp-proxy.js'
 import { until } from '../support/until.js'
 
-const thisFile = 'test/scenario/client-faults.test.ts'
+const thisFile = 'test/slow/client-faults.test.ts'
 const small = { journalMemoryBytes: 4 << 20, shards: 1 }
 
 async function failureOf(promise: Promise<unknown>): Promise<StreamBusError> {

@@ -8,7 +8,7 @@ import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import { failureOf, framed, type GrpcClient } from '../../support/grpc-client.js'
 import { KafkaFixture } from '../../support/kafka-fixture.js'
 import { until } from '../../support/until.js'
-import { useBroker } from './fixture.js'
+import { useBroker } from '../../unit/grpc/fixture.js'
 
 describe('the limits of gRPC', () => {
   let grpc: GrpcClient

@@ -9,7 +9,7 @@ import { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
 import { InlineBroker } from '../../../bench/support/inline-shard.js'
 import type { SetBroker } from '../../simulation/sets/set-broker.js'
 import { runSetHistory } from '../../simulation/sets/set-history.js'
-import { batchOf, forEver, holds, journalBytes } from './three.js'
+import { batchOf, forEver, holds, journalBytes } from '../../unit/replica-set/three.js'
 
 const { NOT_LEADER_OR_FOLLOWER, NOT_ENOUGH_REPLICAS, OUT_OF_ORDER_SEQUENCE_NUMBER } = errorTable
 

@@ -6,7 +6,7 @@ import { expect } from 'chai'
 import { memberOf } from '#core/cluster/placement/replica-role.js'
 import { errorTable } from '#core/base/errors/error-table.js'
 import type { SetBroker } from '../../simulation/sets/set-broker.js'
-import { batchOf, forEver, holds } from './three.js'
+import { batchOf, forEver, holds } from '../../unit/replica-set/three.js'
 
 const notLeader = errorTable.NOT_LEADER_OR_FOLLOWER.code
 

@@ -16,7 +16,7 @@ import { tokenHashing } from '#src/broker/gateway/token-hashing.js'
 import { apiOf, batchOf, codeOf, frontEnds, GatewayFixture } from '../../support/gateway-fixture.js'
 import { Random, seedOfRun } from '../../../bench/support/random.js'
 
-const replay = 'npx mocha build/test/unit/gateway/origin-policy.test.js'
+const replay = 'npx mocha build/test/slow/gateway/origin-policy.test.js'
 
 for (const frontEnd of frontEnds) {
   describe(`front door over ${frontEnd}`, () => {

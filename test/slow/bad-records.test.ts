@@ -62,7 +62,7 @@ describe('a bad record', () => {
 
   for (const options of [{}, { compression: 'gzip' }, { idempotent: false }]) {
     it(`fails alone, and the others are stored once and in order: ${JSON.stringify(options)}`, () =>
-      withSeedAsync(seedOfRun(), 'npm test -- test/scenario/bad-records.test.ts', async (random) => {
+      withSeedAsync(seedOfRun(), 'npm test -- test/slow/bad-records.test.ts', async (random) => {
         const topic = await newTopic(2)
         const cuts = 'idempotent' in options ? 0 : 6
         const proxy: TcpProxy = await TcpProxy.start(fixture.broker.port, () =>

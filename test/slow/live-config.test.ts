@@ -249,7 +249,7 @@ describe('a key that needs no restart', function () {
     maxConnectionsPerPrincipal: 'test/unit/gateway/connection-limits.test.ts',
     maxConnectionsPerAddress: 'test/unit/gateway/connection-limits.test.ts',
     shutdownTimeoutMs: 'test/slow/systemd.test.ts',
-    maxExpiryHoldMs: 'test/scenario/clock.test.ts',
+    maxExpiryHoldMs: 'test/slow/clock.test.ts',
     archiveIntervalMs: 'test/archive/restore.test.ts',
     backupRetentionMs: 'test/archive/restore.test.ts',
     archiveBytesPerSecond: 'test/archive/restore.test.ts',
