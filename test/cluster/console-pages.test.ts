@@ -64,7 +64,11 @@ describe('the pages of the console in a cluster', () => {
         const rates = [ofKafka?.connection.writtenPerS, ofKafka?.connection.sentPerS, ofHttp?.connection.sentBytesPerS]
         return rates.every((rate) => rate !== undefined && rate > 0)
       })
-      const others = (await find('')).filter(({ protocol }) => protocol !== 'WebSocket')
+      // A list leaves out a broker that is slow to answer.
+      const others = await until('both brokers answer', async () => {
+        const found = (await find('')).filter(({ protocol }) => protocol !== 'WebSocket')
+        return found.length >= 2 && found
+      })
       expect(others.map(({ brokerId, protocol, request }) => `${brokerId} ${protocol} ${request}`)).to.deep.equal([
         '1 Kafka Fetch',
         '2 HTTP GET /v1/topics/traffic/records',
