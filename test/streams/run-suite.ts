@@ -13,12 +13,16 @@ import { type Brokers, oneBroker, threeBrokers } from './brokers.js'
 
 const targets = ['uws', 'ws', 'cluster'] as const
 type Target = (typeof targets)[number]
-/** Six more are about webhooks, which the suite leaves out by default. */
-const caseCount = 332
 /** Three cases last as long as a long poll. */
 const config = { maxFetchWaitMs: 2000 }
-/** These cases allow the broker and themselves a second or less. */
-const timedCases = /TTL|Expir|large payload appropriately|offset=now.*long-poll|long-poll.*offset=now/i
+/** These cases allow the broker and themselves a second or less, so they run apart from the others. */
+const timedCases = 'TTL|Expir|expir|large payload appropriately|offset=now.*long-poll|long-poll.*offset=now'
+/** Six more are about webhooks, which the suite leaves out by default. */
+const kinds = {
+  untimed: { pattern: `^(?!.*(${timedCases}))`, count: 300 },
+  timed: { pattern: timedCases, count: 32 },
+}
+type Kind = keyof typeof kinds
 
 interface Case {
   readonly fullName: string
@@ -27,7 +31,8 @@ interface Case {
 }
 
 checkOptions(`npm run test:streams -- [options]
-  --only TARGET   one of ${targets.join(', ')}`)
+  --only TARGET   one of ${targets.join(', ')}
+  --cases KIND    only the timed ones, which need a quiet machine, or the untimed ones`)
 const suite = installedProject('test/streams/suite')
 const folder = mkdtempSync(join(tmpdir(), 'streambus-streams-'))
 const started = new Map<Target, Brokers>()
@@ -44,40 +49,36 @@ async function runCases(target: Target, pattern: string): Promise<Case[]> {
   return testResults.flatMap(({ assertionResults }) => assertionResults)
 }
 
-async function startAndRun(target: Target): Promise<Case[]> {
+async function start(target: Target): Promise<void> {
   const own = join(folder, target)
   const starting = target === 'cluster' ? threeBrokers(own, config) : oneBroker(own, { ...config, frontEnd: target })
   started.set(target, await starting)
-  return runCases(target, '.')
 }
 
-/** A timed case that failed beside the other runs gets one more attempt, alone. */
-async function finalResultOf(target: Target, first: Case): Promise<Case> {
-  if (first.status !== 'failed' || !timedCases.test(first.fullName)) return first
-  console.log(`${target}: running a timed case again, alone: ${first.fullName}`)
-  console.log(`  ${first.failureMessages[0]}`)
-  const cases = await runCases(target, `${first.fullName.replace(/[^\w ]/g, '\\$&')}$`)
-  return cases.find(({ fullName }) => fullName === first.fullName) ?? first
-}
-
-async function judge(target: Target, cases: readonly Case[]): Promise<void> {
-  const isClose = cases.filter(({ status }) => status === 'failed').length <= 10
+async function judge(target: Target, kind: Kind): Promise<void> {
+  const { pattern, count } = kinds[kind]
   let passed = 0
-  for (const first of cases) {
-    const { status, fullName, failureMessages } = isClose ? await finalResultOf(target, first) : first
+  for (const { status, fullName, failureMessages } of await runCases(target, pattern)) {
     if (status === 'passed') passed++
     if (status === 'failed') console.log(`${target}: ${fullName}\n  ${failureMessages[0]?.split('\n', 2).join('\n')}`)
   }
-  console.log(`${target}: ${passed} of ${caseCount} cases passed`)
-  if (passed !== caseCount) process.exitCode = 1
+  console.log(`${target}: ${passed} of ${count} ${kind} cases passed`)
+  if (passed !== count) process.exitCode = 1
+}
+
+/** Lets all of them end before it throws, so that no broker is closed while it is in use. */
+async function onEach(work: (target: Target) => Promise<void>): Promise<void> {
+  const runs = chosenOption('--only', targets).map(work)
+  await Promise.allSettled(runs)
+  await Promise.all(runs)
 }
 
 await endWith(async () => {
-  const chosen = chosenOption('--only', targets)
   try {
-    const runs = chosen.map(startAndRun)
-    await Promise.allSettled(runs)
-    for (const [index, target] of chosen.entries()) await judge(target, await runs[index]!)
+    await onEach(start)
+    for (const kind of chosenOption('--cases', ['untimed', 'timed'] as const)) {
+      await onEach((target) => judge(target, kind))
+    }
   } finally {
     await Promise.all([...started.values()].map((brokers) => brokers.close()))
     rmSync(folder, { recursive: true, force: true })
