@@ -24,7 +24,7 @@ describe('a tiered partition that is recovered below its start', () => {
 
   before(async () => {
     const config = { archiveUrl: `${stage.folder}/archive`, archiveIntervalMs: 1000, retentionCheckIntervalMs: 20 }
-    cluster = await TestCluster.start({ config })
+    cluster = await TestCluster.start({ failover: true, config })
     one = new ArchivedBroker(cluster.broker(0), await connect({ server: cluster.url(0) }), [])
     for (const name of names) {
       await one.admin.createTopic({ name, partitions: 3, replicationFactor: 1, configs: tiered })

@@ -2,14 +2,14 @@
  * A team with ACLs and no role on three brokers: its commands, and a consumer whose rights change.
  * Runs on: the test process.
  */
-import { resolve } from 'node:path'
 import { expect } from 'chai'
 import { createToken } from '#src/broker/gateway/token-hashing.js'
 import { type Client, connect } from '#src/client/index.js'
-import { LocalCluster } from '#src/tools/local-cluster/local-cluster.js'
+import type { LocalCluster } from '#src/tools/local-cluster/local-cluster.js'
 import { runCli } from '../support/run-cli.js'
 import { until } from '../support/until.js'
 import { readText } from '../tidy/source-tree.js'
+import { startLocalCluster } from '../support/test-clusters.js'
 
 describe('ACLs in a cluster', () => {
   const admin = createToken()
@@ -27,7 +27,7 @@ describe('ACLs in a cluster', () => {
 
   before(async () => {
     const tokenEntries = JSON.stringify([{ name: 'root', roles: ['admin'], tokenHash: `sha256:${admin.tokenHash}` }])
-    cluster = await LocalCluster.start({ program: [resolve('bin/streambus.js')], config: { tokenEntries } })
+    cluster = await startLocalCluster({ config: { tokenEntries } })
     token = (await run('user create shop', admin.token)).trim()
     const lines = ['acl add shop --team shop.', 'topic create vault', 'produce vault']
     for (const line of [...lines, 'group reset-offsets vault --create --topic vault --to earliest'])

@@ -3,14 +3,14 @@
  * Runs on: the test process.
  */
 import { createHash, randomBytes } from 'node:crypto'
-import { resolve } from 'node:path'
 import { expect } from 'chai'
 import type { AccountUsage } from '#core/frontend/quotas/account-usage.js'
 import { type Client, connect } from '#src/client/index.js'
-import { LocalCluster } from '#src/tools/local-cluster/local-cluster.js'
+import type { LocalCluster } from '#src/tools/local-cluster/local-cluster.js'
 import { KafkaClient } from '../support/kafka-client.js'
 import { batchOf } from '../support/kafka-fixture.js'
 import { until } from '../support/until.js'
+import { startLocalCluster } from '../support/test-clusters.js'
 
 const topic = '__streambus_audit'
 const token = `sbt_${randomBytes(32).toString('base64url')}`
@@ -28,8 +28,7 @@ describe('the audit topic of a cluster', () => {
 
   before(async () => {
     const tokenEntries = JSON.stringify([{ name: 'root', roles: ['admin'], tokenHash: `sha256:${tokenHash}` }])
-    cluster = await LocalCluster.start({
-      program: [resolve('bin/streambus.js')],
+    cluster = await startLocalCluster({
       config: { tokenEntries, kafkaPort: 0 },
     })
     clients = await Promise.all(

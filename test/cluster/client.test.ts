@@ -2,7 +2,6 @@
  * The client on three broker processes that are killed, frozen and stopped under it.
  * Runs on: the test process. Touches: child processes, a temporary folder.
  */
-import { resolve } from 'node:path'
 import { expect } from 'chai'
 import { groupPartitionOf } from '#core/coordinators/common/group-partition.js'
 import type { PartitionInfo } from '#core/wire/protocol/codecs.generated.js'
@@ -11,8 +10,9 @@ import { type Client, connect } from '#src/client/index.js'
 import { fetchOffsets } from '#src/client/processing/group-calls.js'
 import { metadataCall } from '#src/client/topics.js'
 import type { LocalBroker } from '#src/tools/local-cluster/local-broker.js'
-import { LocalCluster } from '#src/tools/local-cluster/local-cluster.js'
+import type { LocalCluster } from '#src/tools/local-cluster/local-cluster.js'
 import { until } from '../support/until.js'
+import { startLocalCluster } from '../support/test-clusters.js'
 
 const partitions = 6
 
@@ -55,7 +55,7 @@ describe('a client that knows one broker of a cluster', () => {
   let observer: Client
 
   before(async () => {
-    cluster = await LocalCluster.start({ program: [resolve('bin/streambus.js')] })
+    cluster = await startLocalCluster({ failover: true })
     observer = await connect({ servers: cluster.servers })
     // The first group creates the topic of the coordinators.
     await observer.admin().createTopic({ name: 'first', replicationFactor: 3 })

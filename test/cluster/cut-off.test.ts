@@ -40,7 +40,7 @@ describe('a broker without a majority', () => {
   }
 
   before(async () => {
-    cluster = await TestCluster.start({ kafka: true })
+    cluster = await TestCluster.start({ failover: true, kafka: true })
     await succeed(0, 'POST /v1/topics', { name: 'single', replicationFactor: 1 })
     await succeed(0, 'POST /v1/topics', { name: 'copied', replicationFactor: 3 })
     await succeed(0, 'POST /v1/topics/copied/records', 'first')

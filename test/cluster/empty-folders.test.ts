@@ -12,7 +12,7 @@ import { runCli } from '../support/run-cli.js'
 describe('an empty data folder under a known id', () => {
   let cluster: TestCluster
   before(async () => {
-    cluster = await TestCluster.start()
+    cluster = await TestCluster.start({ failover: true })
   })
   after(() => cluster.close())
 

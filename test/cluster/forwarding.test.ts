@@ -18,7 +18,7 @@ describe('any broker of a cluster', () => {
   const opened: (JsonSocket | Client)[] = []
 
   before(async () => {
-    cluster = await TestCluster.start()
+    cluster = await TestCluster.start({ failover: true })
   })
 
   afterEach(() => Promise.all(opened.splice(0).map(async (one) => one.close())))

@@ -2,11 +2,11 @@
  * The HTTP API through any of three broker processes, while one of them is killed.
  * Runs on: the test process. Touches: child processes, a temporary folder.
  */
-import { resolve } from 'node:path'
 import { expect } from 'chai'
-import { LocalCluster } from '#src/tools/local-cluster/local-cluster.js'
+import type { LocalCluster } from '#src/tools/local-cluster/local-cluster.js'
 import { until } from '../support/cluster-fixture.js'
 import { HttpClient, valuesOf } from '../support/http-client.js'
+import { startLocalCluster } from '../support/test-clusters.js'
 
 describe('HTTP on a cluster', () => {
   let cluster: LocalCluster
@@ -27,7 +27,7 @@ describe('HTTP on a cluster', () => {
   }
 
   before(async () => {
-    cluster = await LocalCluster.start({ program: [resolve('bin/streambus.js')] })
+    cluster = await startLocalCluster()
     clients = cluster.brokers.map(({ port }) => new HttpClient(port))
   })
   after(() => cluster?.close())

@@ -13,7 +13,7 @@ import { runCli } from '../support/run-cli.js'
 describe('the members of a cluster', () => {
   let cluster: TestCluster
   before(async () => {
-    cluster = await TestCluster.create()
+    cluster = await TestCluster.create({ failover: true })
   })
   after(() => cluster.close())
 

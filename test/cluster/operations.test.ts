@@ -64,7 +64,7 @@ describe('operating a cluster', () => {
   }
 
   before(async () => {
-    cluster = await TestCluster.start({ config: { clusterSlots: 2 } })
+    cluster = await TestCluster.start({ failover: true, config: { clusterSlots: 2 } })
     client = await connect(cluster.url(0))
   })
 

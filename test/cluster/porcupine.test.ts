@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect } from 'chai'
 import { exportHistories, type Operation } from '#src/tools/chaos/history.js'
-import { judgeHistories, withoutGo } from '../support/porcupine.js'
+import { judgeHistories } from '../support/porcupine.js'
 
 /** Record n is sent at 10 n, and acknowledged at offset n at 10 n + 25. */
 const ids = Array.from({ length: 600 }, (_, id) => id)
@@ -60,7 +60,6 @@ describe('Porcupine', () => {
     verdicts = judgeHistories(exportHistories(Object.values(cases), folder))
     rmSync(folder, { recursive: true })
     if (verdicts !== undefined) return
-    console.log(withoutGo)
     this.skip()
   })
 

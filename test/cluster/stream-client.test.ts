@@ -2,17 +2,16 @@
  * The stream client on three broker processes, while the one that it talks to is killed or falls silent.
  * Runs on: the test process, three broker processes.
  */
-import { resolve } from 'node:path'
 import { expect } from 'chai'
-import { LocalCluster } from '#src/tools/local-cluster/local-cluster.js'
 import { connect, streamClient } from '#src/index.js'
 import { until } from '../support/cluster-fixture.js'
 import { collect, numbers } from '../support/stream-client-tools.js'
 import { TcpProxy } from '../support/tcp-proxy.js'
+import { startLocalCluster } from '../support/test-clusters.js'
 
 describe('the client in a cluster', () => {
   it('continues its streams and live maps on another broker, and loses or repeats nothing', async () => {
-    const cluster = await LocalCluster.start({ program: [resolve('bin/streambus.js')] })
+    const cluster = await startLocalCluster({ failover: true })
     const { servers } = cluster
     // This one has to discover the others.
     const main = await connect(servers[0]!)
@@ -49,7 +48,7 @@ describe('the client in a cluster', () => {
   })
 
   it('leaves a broker that is silent to it alone, and says why', async () => {
-    const cluster = await LocalCluster.start({ program: [resolve('bin/streambus.js')] })
+    const cluster = await startLocalCluster({ failover: true })
     const proxy = await TcpProxy.start(cluster.brokers[0]!.port)
     const servers = [proxy.address, ...cluster.servers.slice(1)]
     const transports = ['websocket', 'http'] as const

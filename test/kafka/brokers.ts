@@ -2,11 +2,11 @@
  * Brokers with a Kafka listener: one in this process, or three processes that can be killed.
  * Runs on: the test process. Touches: temporary folders, free ports.
  */
-import { resolve } from 'node:path'
 import type { BrokerConfig } from '#core/base/config/broker-config.js'
-import { LocalCluster } from '#src/tools/local-cluster/local-cluster.js'
+import type { LocalCluster } from '#src/tools/local-cluster/local-cluster.js'
 import { type BrokerOptions, type Client, connect, startBroker } from '#src/index.js'
 import { killPrograms } from './program.js'
+import { startLocalCluster } from '../support/test-clusters.js'
 
 export interface KafkaBrokers {
   /** For `bootstrap.servers`. */
@@ -28,7 +28,7 @@ export async function oneBroker(options: BrokerOptions = {}): Promise<KafkaBroke
 export async function threeBrokers(
   config: Partial<BrokerConfig> = {},
 ): Promise<KafkaBrokers & { readonly cluster: LocalCluster }> {
-  const cluster = await LocalCluster.start({ program: [resolve('bin/streambus.js')], config: { ...small, ...config } })
+  const cluster = await startLocalCluster({ config: { ...small, ...config } })
   return { ...(await connected(cluster.kafkaServers.join(), cluster.servers, cluster)), cluster }
 }
 

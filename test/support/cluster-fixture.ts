@@ -7,9 +7,10 @@ import { tmpdir } from 'node:os'
 import type { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { freePort } from '#src/tools/bench/free-port.js'
 import { type Broker, type BrokerOptions, startBroker } from '#src/broker/start-broker.js'
+import { electionConfig, type FailoverOption } from './test-clusters.js'
 import { until } from './until.js'
 
-export interface TestClusterOptions {
+export interface TestClusterOptions extends FailoverOption {
   readonly size?: number
   /** Turns on the Kafka listeners. `broker(id).kafkaAddress` is the same after a restart. */
   readonly kafka?: boolean
@@ -183,6 +184,7 @@ export class TestCluster {
       pinShards: false,
       journalMemoryBytes: 32 << 20,
       diskReserveBytes: 0,
+      ...electionConfig(this.options),
       log: { debug: () => undefined, info: note, warn: note, error: note },
       onFatal: (error) => {
         note(`fatal: ${error.message}`)

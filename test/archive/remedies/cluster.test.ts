@@ -26,7 +26,7 @@ describe('the remedies of a cluster', () => {
   let cluster: TestCluster
 
   async function start(options = {}) {
-    one = await startRegion(stage, 'one', 3, options)
+    one = await startRegion(stage, 'one', 3, options, { failover: true })
     cluster = one['cluster']
   }
 

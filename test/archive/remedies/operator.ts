@@ -9,6 +9,7 @@ import { connect } from '#src/client/index.js'
 import { ArchivedBroker, type ArchiveStage } from '../../support/archive-fixture.js'
 import { TestCluster } from '../../support/cluster-fixture.js'
 import { type CliOptions, runCli } from '../../support/run-cli.js'
+import type { FailoverOption } from '../../support/test-clusters.js'
 import { until } from '../../support/until.js'
 
 export const leap = 1_000_000_000
@@ -135,6 +136,7 @@ export async function startRegion(
   name: string,
   size: number,
   options = {},
+  failover: FailoverOption = {},
 ): Promise<ArchivedBroker> {
   if (size === 1) return stage.start(name, options)
   const config = {
@@ -143,7 +145,7 @@ export async function startRegion(
     retentionCheckIntervalMs: 20,
     ...options,
   }
-  const cluster = await TestCluster.start({ config })
+  const cluster = await TestCluster.start({ config, ...failover })
   const first = new ArchivedBroker(cluster.broker(0), await connect({ server: cluster.url(0) }), [])
   first.close = async () => {
     await first.client.close({ timeoutMs: 1 }).catch(() => undefined)
