@@ -23,6 +23,7 @@ const checks = {
   docs: () => runNode('tools/generate-docs.mjs', '--check'),
   remedies: () => runNode('build/tools/remedies/check.js'),
   api: () => runNode('tools/packages/api-reference.mjs', '--check'),
+  raft: () => runNode('tools/raft/check.mjs', '--checksum'),
   pictures: () => runNode('tools/terminal-picture.mjs', '--check'),
 }
 

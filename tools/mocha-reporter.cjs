@@ -19,6 +19,7 @@ module.exports = class ResultReporter extends (isSpec ? reporters.Spec : reporte
     const path = process.env.STREAMBUS_TEST_RESULTS
     if (!path) return
     const failures = []
+    const skips = {}
     const times = {}
     let start
     runner.on(events.EVENT_SUITE_BEGIN, (suite) => {
@@ -36,10 +37,13 @@ module.exports = class ResultReporter extends (isSpec ? reporters.Spec : reporte
     runner.on(events.EVENT_TEST_FAIL, (test, error) => {
       failures.push({ file: sourceOf(test.file), title: test.fullTitle(), error: briefly(error) })
     })
+    runner.on(events.EVENT_TEST_PENDING, (test) => {
+      skips[sourceOf(test.file)] = (skips[sourceOf(test.file)] ?? 0) + 1
+    })
     runner.once(events.EVENT_RUN_END, () => {
       const { passes, failures: failed, pending } = this.stats
       rmSync(`${path}.running`, { force: true })
-      writeFileSync(path, JSON.stringify({ passed: passes, failed, skipped: pending, failures, times }))
+      writeFileSync(path, JSON.stringify({ passed: passes, failed, skipped: pending, failures, skips, times }))
       setTimeout(() => console.error(`Still open: ${process.getActiveResourcesInfo().join(', ')}`), 10_000).unref()
     })
   }

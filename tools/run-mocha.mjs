@@ -49,11 +49,10 @@ export function findTests(paths) {
   })
 }
 
-/**
- * Files for one process: enough that starting it costs little, few enough that all lanes are busy to the end. Tests of
- * `docs`, `slow` and `scenario` start processes of their own and take longer.
- */
-const filesAtOnce = { docs: 1, slow: 1, scenario: 6, others: 30 }
+const secondsFile = join(root, 'test/file-seconds.json')
+
+/** These are TypeScript, so they can only be loaded after the build. */
+const built = (name) => import(`../build/tools/tests/${name}.js`)
 
 /**
  * Two more than there are cores: much of the time, tests wait for processes, sockets and timers. More than five
@@ -65,16 +64,17 @@ const laneCount = Math.min(availableParallelism() + 2, 5)
  * @typedef {{ file?: string, title: string, error: string }} Failure
  * @typedef {{ seconds: number, cpuSeconds: number }} Times
  * @typedef {{ passed: number, failed: number, skipped: number }} Counts
- * @typedef {Counts & { failures: Failure[], times: Record<string, Times> }} Results
+ * @typedef {Counts & { failures: Failure[], skips: Record<string, number>, times: Record<string, Times> }} Results
  */
 
 /** @returns {Results} */
-const noResults = () => ({ passed: 0, failed: 0, skipped: 0, failures: [], times: {} })
+const noResults = () => ({ passed: 0, failed: 0, skipped: 0, failures: [], skips: {}, times: {} })
 
 /** @param {Results} sum @param {Results} results are added to it */
 function addResults(sum, results) {
   for (const key of ['passed', 'failed', 'skipped']) sum[key] += results[key]
   sum.failures.push(...results.failures)
+  Object.assign(sum.skips, results.skips)
   Object.assign(sum.times, results.times)
 }
 
@@ -85,7 +85,8 @@ function addResults(sum, results) {
  * @returns {Promise<Results>} the sums
  */
 export async function runInLanes({ specs, args, node, lanes = laneCount }) {
-  const waiting = groupsOf(specs)
+  const { groupsOf, readFileSeconds } = await built('file-groups')
+  const waiting = groupsOf(specs, readFileSeconds(secondsFile))
   if (waiting.length === 1) return runMocha({ specs, args, node })
   const sum = noResults()
   let failures = ''
@@ -104,19 +105,6 @@ export async function runInLanes({ specs, args, node, lanes = laneCount }) {
   return sum
 }
 
-function groupsOf(specs) {
-  const bySuite = { docs: [], slow: [], scenario: [], others: [] }
-  for (const spec of specs) {
-    const [, suite] = /[/\\]test[/\\](docs|slow|scenario)[/\\]/.exec(spec) ?? []
-    bySuite[suite ?? 'others'].push(spec)
-  }
-  return Object.entries(bySuite).flatMap(([suite, files]) => {
-    const groups = []
-    for (let at = 0; at < files.length; at += filesAtOnce[suite]) groups.push(files.slice(at, at + filesAtOnce[suite]))
-    return groups
-  })
-}
-
 let runCount = 0
 
 /**
@@ -132,11 +120,18 @@ export async function runMocha({ specs, args = [], node = process.execPath, onOu
   const reporter = join(root, 'tools/mocha-reporter.cjs')
   // A file, not a pipe: a process that a test left behind would hold a pipe open.
   const output = onOutput ? openSync(`${path}.out`, 'w') : undefined
-  const child = spawn(node, [mocha, '--reporter', reporter, ...args, ...specs], {
+  const isOf = (suites) => specs.some((spec) => new RegExp(`[/\\\\]test[/\\\\](${suites})[/\\\\]`).test(spec))
+  // These tests first download and build their programs.
+  const patience = isOf('kafka|engines') ? ['--timeout', '400000'] : []
+  // A machine's own list of certificates costs each Node.js that starts 60 ms. The tests start hundreds, and only those
+  // of test/compat and test/kafka connect to other machines.
+  const { NODE_EXTRA_CA_CERTS: _, ...withoutCertificates } = process.env
+  const inherited = isOf('compat|kafka') ? process.env : withoutCertificates
+  const child = spawn(node, [mocha, '--reporter', reporter, ...patience, ...args, ...specs], {
     cwd: root,
     stdio: onOutput ? ['ignore', output, output] : 'inherit',
     // From Node.js 22 on, the cache saves each broker that a test starts a quarter of its start.
-    env: { NODE_COMPILE_CACHE: join(root, 'build/compile-cache'), ...process.env, STREAMBUS_TEST_RESULTS: path },
+    env: { NODE_COMPILE_CACHE: join(root, 'build/compile-cache'), ...inherited, STREAMBUS_TEST_RESULTS: path },
   })
   const exit = await waitForExit(child, path)
   let lastLines = ''
@@ -218,15 +213,30 @@ export function failureSummary({ failures }) {
 }
 
 /**
- * The files that took longest, with their processor time, which a busy machine changes less.
- * @param {Results} results
+ * The time of each suite's files, or of the files that took longest.
+ * @param {Results} results @param {'suites' | 'files'} rows
+ * @returns {Promise<string>}
  */
-export function slowestFiles({ times }, count = 40) {
-  const files = Object.entries(times).sort(([, one], [, other]) => other.seconds - one.seconds)
-  const line = ([name, { seconds, cpuSeconds }]) =>
-    `${seconds.toFixed(1).padStart(7)} s ${cpuSeconds.toFixed(1).padStart(6)} s  ${name}`
-  const sum = { seconds: 0, cpuSeconds: 0 }
-  for (const [, one] of files) for (const key of Object.keys(sum)) sum[key] += one[key]
-  const all = line([`${files.length} files in all`, sum])
-  return ['     took      CPU', ...files.slice(0, count).map(line), all].join('\n')
+export async function describeTimes({ times }, rows) {
+  const [{ suiteOf }, { sumOf, timeTable }] = await Promise.all([built('file-groups'), built('time-table')])
+  const files = Object.entries(times)
+  const timesOf = (suite) => sumOf(files.flatMap(([file, one]) => (suiteOf(file) === suite ? [one] : [])))
+  const suites = [...new Set(files.map(([file]) => suiteOf(file)))].map((suite) => [suite, timesOf(suite)])
+  return (rows === 'files' ? timeTable(files, 40) : timeTable(suites)).join('\n')
+}
+
+/** @param {Results} results */
+export async function saveTimes({ times }) {
+  const { saveFileSeconds } = await built('file-groups')
+  const measured = Object.fromEntries(Object.entries(times).map(([file, { seconds }]) => [file, seconds]))
+  saveFileSeconds(secondsFile, measured, (file) => existsSync(join(root, file)))
+}
+
+/**
+ * CI looks for lines that begin with "left out:".
+ * @param {Results} results
+ * @returns {string[]}
+ */
+export function skipLines({ skips }) {
+  return Object.entries(skips).map(([file, count]) => `left out: ${count} of ${file}, for want of a program or a right`)
 }

@@ -33,7 +33,7 @@ function main(args) {
   const wanted = args.filter((arg) => arg in versions)
   const isShort = args.includes('--short')
   if (process.platform !== 'linux' || process.arch !== 'x64') {
-    console.log('test:nodes: the packaged Node.js binaries are for Linux on x64 only: nothing was run')
+    console.log('left out: test:nodes, because the packaged Node.js binaries are for Linux on x64 only')
     return undefined
   }
   prepare(['dist', 'build'])
@@ -48,8 +48,6 @@ function main(args) {
  */
 async function runAll(majors, specsFor) {
   const nodes = majors.map(installNode)
-  // See test.mjs.
-  delete process.env.NODE_EXTRA_CA_CERTS
   const runs = nodes.map(async (node, index) => {
     const version = spawnSync(node, ['--version'], { encoding: 'utf8' }).stdout.trim()
     const results = await runInLanes({ specs: specsFor(majors[index]), node, lanes: 2 })

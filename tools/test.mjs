@@ -5,6 +5,7 @@
  *   npm test -- test/unit/journal            only these files or folders
  *   npm test -- --grep "torn tail"           passed to mocha
  *   npm test -- --times                      with the files that took longest
+ *   npm test -- --save-times                 updates test/file-seconds.json, by which the longest files start first
  */
 import { refuseUnsuitableNode } from '../bin/node-version.js'
 
@@ -13,11 +14,10 @@ test(process.argv.slice(2))
 
 async function test(allArgs) {
   const { prepare, root } = await import('./prepare.mjs')
-  const { runInLanes, countLine, failureSummary, findTests, leftOutNote, quickSuites, slowestFiles } = await import(
-    './run-mocha.mjs'
-  )
+  const runner = await import('./run-mocha.mjs')
+  const { runInLanes, countLine, failureSummary, findTests, leftOutNote, quickSuites } = runner
   const { readdirSync, readFileSync } = await import('node:fs')
-  const argv = allArgs.filter((arg) => arg !== '--times')
+  const argv = allArgs.filter((arg) => arg !== '--times' && arg !== '--save-times')
   const isCompat = argv.includes('--compat')
   const paths = argv.filter((arg) => arg.startsWith('test/'))
   const mochaArgs = argv.filter((arg) => arg !== '--compat' && !arg.startsWith('test/'))
@@ -28,11 +28,10 @@ async function test(allArgs) {
     return
   }
   if (specs.length === 0) return fail(`no test found in ${paths.join(', ') || 'test/'}`)
-  // A machine's own list of certificates costs each Node.js that starts 60 ms. The tests start hundreds, and only those
-  // of test/compat and test/kafka connect to other machines.
-  if (!isCompat && !paths.some((path) => path.startsWith('test/kafka'))) delete process.env.NODE_EXTRA_CA_CERTS
   const results = await runInLanes({ specs, args: mochaArgs })
-  if (allArgs.includes('--times')) console.log(slowestFiles(results))
+  if (allArgs.includes('--save-times')) await runner.saveTimes(results)
+  console.log(await runner.describeTimes(results, allArgs.includes('--times') ? 'files' : 'suites'))
+  for (const line of runner.skipLines(results)) console.log(line)
   if (!isCompat && paths.length === 0) {
     const entries = readdirSync(`${root}/test`, { withFileTypes: true })
     const folders = entries.filter((entry) => entry.isDirectory()).map(({ name }) => name)

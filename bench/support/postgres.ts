@@ -20,14 +20,22 @@ export interface PostgresOptions {
   readonly settings?: readonly string[]
 }
 
-function programOf(name: string, major: number | undefined): string {
+export function hasPostgres(): boolean {
+  return folderOf(undefined) !== undefined
+}
+
+function folderOf(major: number | undefined): string | undefined {
   const versions = existsSync(debianFolder) ? readdirSync(debianFolder).reverse() : []
   const installed = [debianFolder, '/opt/streambus-postgres', join(homedir(), '.cache/streambus-postgres')]
   const folders =
     major === undefined
       ? [...process.env['PATH']!.split(delimiter), ...versions.map((one) => join(debianFolder, one, 'bin'))]
       : installed.map((one) => join(one, `${major}`, 'bin'))
-  const folder = folders.find((one) => existsSync(join(one, 'initdb')))
+  return folders.find((one) => existsSync(join(one, 'initdb')))
+}
+
+function programOf(name: string, major: number | undefined): string {
+  const folder = folderOf(major)
   if (folder === undefined) throw new Error(`PostgreSQL is not installed: tools/ci/install-postgres.sh ${major ?? ''}`)
   return join(folder, name)
 }

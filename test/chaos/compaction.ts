@@ -11,6 +11,7 @@ import { inFolder } from './in-folder.js'
 
 checkOptions(`npm run chaos -- compaction [options]
   --histories N  simulated logs, each with every fault at every call that changes the disk (default 10)
+  --every N      only at every Nth call, from one that the seed chooses (default 1)
   --fault NAME   only this one of power-cut, kill, EIO and ENOSPC
   --rounds N     kills of real brokers: one alone with played power cuts, then three in a cluster (default 30)
   --seed N       (default: random)`)
@@ -26,7 +27,7 @@ await endWith(async () => {
   console.log(`chaos compaction --seed ${seed}`)
   let faults = 0
   for (let history = 0; history < numberOption('--histories', 10); history++) {
-    for (const fault of chosen) faults += faultAtEveryCall(seed + history, fault)
+    for (const fault of chosen) faults += faultAtEveryCall(seed + history, fault, numberOption('--every', 1))
   }
   console.log(`simulated disk: ${faults} faults, nothing lost`)
   for (const size of rounds > 0 ? [1, 3] : []) {

@@ -121,7 +121,8 @@ class ConnectionsRun {
     }
     const { count, p99, max } = seen
     if (count === 0) throw new Error(`${phase}: others had no answer in ${goneLimitMs} ms`)
-    if (this.options.judgesSpeed && p99 > limitMs) throw new Error(`${phase}: others wait ${p99.toFixed(0)} ms; at most ${limitMs}`)
+    if (this.options.judgesSpeed && p99 > limitMs)
+      throw new Error(`${phase}: others wait ${p99.toFixed(0)} ms; at most ${limitMs}`)
     return `others: P99 ${p99.toFixed(1)} ms, longest ${max.toFixed(0)}`
   }
 

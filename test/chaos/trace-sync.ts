@@ -214,7 +214,7 @@ async function expectCanaryCaught(): Promise<void> {
 
 async function main(): Promise<void> {
   if (spawnSync('strace', ['-V']).status !== 0) {
-    console.log('trace:sync: strace is missing; get it with: apt-get install strace. Nothing was traced.')
+    console.log('left out: trace:sync, because strace is missing; get it with: apt-get install strace')
     return
   }
   const figures = await traceBroker(false)

@@ -11,7 +11,7 @@ import { followNew, TestWorker } from './workers.js'
 const parted = `CREATE TABLE t (id int PRIMARY KEY, n int) PARTITION BY RANGE (id);
   CREATE TABLE t0 PARTITION OF t FOR VALUES FROM (0) TO (10); INSERT INTO t VALUES (1, 1);`
 
-describe("the PostgreSQL connector's shapes and gaps", () => {
+describe("the PostgreSQL connector's shapes and gaps (long)", () => {
   const stage = new Stage({}, { maxFrameBytes: 4 << 20 })
   const { sql, start, reaches, stop, resume, heal, records, call } = stage
 
@@ -291,7 +291,7 @@ describe("the PostgreSQL connector's shapes and gaps", () => {
   })
 })
 
-describe('streambus connect verify', () => {
+describe('streambus connect verify (long)', () => {
   const stage = new Stage()
   const { sql, start, verify } = stage
 

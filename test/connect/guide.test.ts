@@ -10,12 +10,14 @@ import { blocksOf } from '../docs/page-blocks.js'
 import { PageRoom } from '../docs/page-room.js'
 import { until } from '../support/until.js'
 import { readText } from '../tidy/source-tree.js'
+import { skipWithoutPostgres } from './stage.js'
 import { Endpoint } from './workers.js'
 
 describe('the guide to connectors', () => {
   const page = readText('docs/using/connect.md')
 
-  it('runs as printed', async () => {
+  it('runs as printed', async function () {
+    skipWithoutPostgres(this)
     const [room, postgres, endpoint] = await Promise.all([PageRoom.open(), Postgres.create(), new Endpoint().start()])
     try {
       await room.startBroker()

@@ -12,7 +12,7 @@ import { killPrograms } from '../kafka/program.js'
 import { Authority } from '../support/certificates.js'
 import { followNew, TestWorker } from './workers.js'
 
-describe('the PostgreSQL connector', () => {
+describe('the PostgreSQL connector (long)', () => {
   let broker: KafkaBrokers
   let postgres: Postgres
   let worker: TestWorker

@@ -15,6 +15,7 @@ import { Postgres } from '../../bench/support/postgres.js'
 import { killPrograms } from '../kafka/program.js'
 import { root, rootEntry } from '../support/access-fixture.js'
 import { Authority } from '../support/certificates.js'
+import { skipWithoutPostgres } from './stage.js'
 import { Endpoint, secret, TestWorker } from './workers.js'
 
 describe("Connect's REST API", () => {
@@ -192,7 +193,8 @@ describe("Connect's REST API", () => {
     for (const socket of sockets) socket.destroy()
   })
 
-  it('runs both classes with the ordinary token of the guide', async () => {
+  it('runs both classes with the ordinary token of the guide', async function () {
+    skipWithoutPostgres(this)
     const postgres = await Postgres.create()
     try {
       await postgres.query('CREATE TABLE items (id int PRIMARY KEY); INSERT INTO items VALUES (7)')

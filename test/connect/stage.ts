@@ -4,10 +4,16 @@
  */
 import { expect } from 'chai'
 import type { BrokerOptions } from '#src/index.js'
-import { Postgres, type PostgresOptions } from '../../bench/support/postgres.js'
+import { hasPostgres, Postgres, type PostgresOptions } from '../../bench/support/postgres.js'
 import { type KafkaBrokers, oneBroker } from '../kafka/brokers.js'
 import { killPrograms, Program } from '../kafka/program.js'
 import { TestWorker } from './workers.js'
+
+export function skipWithoutPostgres(test: Mocha.Context): void {
+  if (hasPostgres()) return
+  console.log('    left out: PostgreSQL is not installed; run tools/ci/install-postgres.sh')
+  test.skip()
+}
 
 export class Stage {
   broker: KafkaBrokers

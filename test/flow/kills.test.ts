@@ -3,23 +3,23 @@
  * Runs on: the test process. Touches: six processes, a temporary folder.
  */
 import type { ChildProcess } from 'node:child_process'
-import { resolve } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import { expect } from 'chai'
 import { type Client, connect } from '#src/client/index.js'
-import { LocalCluster } from '#src/tools/local-cluster/local-cluster.js'
+import type { LocalCluster } from '#src/tools/local-cluster/local-cluster.js'
 import { end, endAll, Said, start } from '../../bench/support/processes.js'
 import { Random, seedOfRun, withSeedAsync } from '../../bench/support/random.js'
 import { until } from '../support/until.js'
 import { entriesOf } from './one-broker.js'
+import { startLocalCluster } from '../support/test-clusters.js'
 
 const program = fileURLToPath(new URL('./sums-main.js', import.meta.url))
 const partitions = 6
 const rounds = process.env['STREAMBUS_LONG'] ? 10 : 3
 const patienceMs = 90_000
 
-describe('a flow on three brokers', function () {
+describe('a flow on three brokers (long)', function () {
   this.timeout(rounds * 120_000)
   let cluster: LocalCluster
   let client: Client
@@ -34,7 +34,7 @@ describe('a flow on three brokers', function () {
   }
 
   before(async () => {
-    cluster = await LocalCluster.start({ program: [resolve('bin/streambus.js')], config: { shards: 1 } })
+    cluster = await startLocalCluster({ failover: true, config: { shards: 1 } })
     client = await connect({ servers: cluster.servers })
     for (const name of ['payments', 'receipts', 'sums', 'windows', 'pairs'])
       await client.admin().createTopic({ name, partitions })

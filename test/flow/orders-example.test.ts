@@ -11,7 +11,7 @@ import { launchChromium } from '../../bench/support/chromium.js'
 import { endAll, isRunning, runTool, Said, start } from '../../bench/support/processes.js'
 import { until } from '../support/until.js'
 
-describe('the example with orders', () => {
+describe('the example with orders (long)', () => {
   let browser: Browser
   let folder: string
 

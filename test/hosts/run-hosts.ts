@@ -64,7 +64,7 @@ async function runOnNewCluster(names: readonly FaultName[]): Promise<boolean> {
 
 const reason = obstacle()
 if (reason !== undefined) {
-  console.log(`The test of hosts did not run: ${reason}.`)
+  console.log(`left out: the test of hosts, because ${reason}`)
   // CI also runs on machines without root. The long form is asked for by name, so it fails.
   process.exit(isShort ? 0 : 1)
 }

@@ -82,7 +82,7 @@ export async function run(command: Command, options: ProgramOptions & { input?: 
 export function skipWithout(test: Mocha.Context, ...programs: string[]): void {
   const missing = programs.find((program) => !isInstalled(program))
   if (missing === undefined) return
-  console.log(`    left out: ${missing} is not installed (see test/kafka/README.md)`)
+  console.log(`    left out: ${missing} is not installed`)
   test.skip()
 }
 

@@ -1,19 +1,19 @@
 /**
  * The registry on three broker processes, while each of them is killed in turn.
  */
-import { resolve } from 'node:path'
 import { expect } from 'chai'
 import { connect } from '#src/client/index.js'
-import { LocalCluster } from '#src/tools/local-cluster/local-cluster.js'
+import type { LocalCluster } from '#src/tools/local-cluster/local-cluster.js'
 import { avroValue, BareRegistry, order, record, textOf } from '../support/schema-fixture.js'
 import { until } from '../support/until.js'
+import { startLocalCluster } from '../support/test-clusters.js'
 
-describe('the registry of a cluster', () => {
+describe('the registry of a cluster (long)', () => {
   let cluster: LocalCluster
   let registries: BareRegistry[]
 
   before(async () => {
-    cluster = await LocalCluster.start({ program: [resolve('bin/streambus.js')], config: { shards: 1 } })
+    cluster = await startLocalCluster({ failover: true, config: { shards: 1 } })
     registries = cluster.servers.map((server) => new BareRegistry(Number(server.split(':')[1])))
   })
   after(() => cluster.close())

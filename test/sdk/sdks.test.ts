@@ -3,6 +3,7 @@
  * Runs on: the test process.
  */
 import { AssertionError, expect } from 'chai'
+import { skipWithout } from '../kafka/program.js'
 import { expiredToken, mutualTls } from './access.js'
 import { large, poisonInConsume, poisonInTransform, refusedBySchema, tooLarge } from './bad-records.js'
 import {
@@ -36,6 +37,8 @@ const scenarios = {
   'uses TLS with a client certificate, and checks the broker': mutualTls,
 }
 
+const toolchains = { go: ['go'], java: ['javac', 'mvn'], python: ['python3'], rust: ['cargo'] }
+
 const mistakes = [
   { name: 'forgets-producer', scenario: produceThroughCuts, assertion: 'each record is stored once' },
   { name: 'acks-failure', scenario: poisonInConsume, assertion: 'a failed record is tried again' },
@@ -45,6 +48,9 @@ for (const language of languages) {
   describe(`an SDK (${language})`, function () {
     const sdk = new Sdk(language)
     this.timeout(buildTimeoutMs)
+    before(function () {
+      skipWithout(this, ...toolchains[language])
+    })
     afterEach(cleanUp)
 
     describe('tasks', () => {

@@ -40,9 +40,7 @@ function play(what: string, flag: string, run: (random: Random) => void): number
     toldMs = performance.now()
     console.log(`  ${what}: ${seeds.toString()} in ${seconds()} s`)
   }
-  console.log(
-    `chaos core: histories of ${what}: ${seeds.toString()}, ${failed} failed, in ${seconds()} s`,
-  )
+  console.log(`chaos core: histories of ${what}: ${seeds.toString()}, ${failed} failed, in ${seconds()} s`)
   return failed
 }
 

@@ -42,7 +42,9 @@ async function play({ name: run, flag = '', runHistory }: Simulation, seedCount:
     for (const [name, count] of Object.entries(counts)) sums.set(name, (sums.get(name) ?? 0) + count)
   }
   const figures = Array.from(sums, ([name, sum]) => `${sum} ${name}`).join(', ')
-  console.log(`simulate ${run}${flag}: ${seeds.toString()} passed in ${(performance.now() / 1000).toFixed(1)} s: ${figures}`)
+  console.log(
+    `simulate ${run}${flag}: ${seeds.toString()} passed in ${(performance.now() / 1000).toFixed(1)} s: ${figures}`,
+  )
 }
 
 async function searchCanaries(simulation: Simulation, seedCount: number): Promise<void> {

@@ -24,7 +24,11 @@ const [runHistory, canaries] = hasFlag('--clocks') ? [runClockHistory, clockCana
 const startMs = performance.now()
 
 function play(): number {
-  const seeds = new Seeds(hasFlag('--clocks') ? 'sets --clocks' : 'sets', numberOption('--seed', seedOfRun()), seedCount)
+  const seeds = new Seeds(
+    hasFlag('--clocks') ? 'sets --clocks' : 'sets',
+    numberOption('--seed', seedOfRun()),
+    seedCount,
+  )
   const histories: SetHistoryCounts[] = []
   let failures = 0
   for (const seed of seeds) {

@@ -74,7 +74,7 @@ describe('care for the disk', () => {
     const mount = join(folder, 'small')
     mkdirSync(mount)
     if (spawnSync('mount', ['-t', 'tmpfs', '-o', 'size=128m', 'tmpfs', mount]).status !== 0) {
-      console.log('    skipped: no file system may be mounted here')
+      console.log('    left out: no file system may be mounted here')
       return this.skip()
     }
     const [diskReserveBytes, journalMemoryBytes] = [48 * MiB, 16 * MiB]

@@ -96,7 +96,7 @@ describe('a disk that fails under a broker', () => {
   before(async function () {
     const obstacle = await InjectedErrors.obstacle()
     if (obstacle === undefined) return
-    console.log(`    skipped: nothing can be injected here (${obstacle}); apt-get install strace, run as root`)
+    console.log(`    left out: nothing can be injected here (${obstacle}); apt-get install strace, run as root`)
     this.skip()
   })
 
@@ -323,7 +323,7 @@ describe('a disk that fails under a broker', () => {
     mkdirSync(mount)
     const mounted = spawnSync('mount', ['-t', 'tmpfs', '-o', 'size=48m', 'tmpfs', mount])
     if (mounted.status !== 0) {
-      console.log(`    skipped: no file system may be mounted here (${mounted.stderr.toString().trim()})`)
+      console.log(`    left out: no file system may be mounted here (${mounted.stderr.toString().trim()})`)
       dataFolder = join(folder, 'data')
       await start()
       return this.skip()

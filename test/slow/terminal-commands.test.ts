@@ -20,7 +20,7 @@ describe('commands on a terminal', () => {
   before(async function () {
     const why = whyNoPty()
     if (why !== undefined) {
-      console.log(`    skipped: ${why}`)
+      console.log(`    left out: ${why}`)
       this.skip()
     }
     broker = await FakeBroker.start()

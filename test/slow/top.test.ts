@@ -40,7 +40,7 @@ describe('top', () => {
   const needsPty = (test: Mocha.Context): void => {
     const why = whyNoPty()
     if (why === undefined) return
-    console.log(`    skipped: ${why}`)
+    console.log(`    left out: ${why}`)
     test.skip()
   }
 

@@ -5,9 +5,9 @@ import { resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { parseArgs } from 'node:util'
 import { changedPaths } from './changed-paths.js'
-import { parts } from './part-table.js'
-import { describeOutcomes, describeSelection } from './report.js'
-import { runSteps } from './run-steps.js'
+import { loads, parts } from './part-table.js'
+import { describeEnding, describeSelection, hasPassed } from './report.js'
+import { commandsOf, runSteps } from './run-steps.js'
 import { selectParts, type Verdict } from './select-parts.js'
 
 const root = resolve(fileURLToPath(import.meta.url), '../../../..')
@@ -16,11 +16,11 @@ const jobNames = [...new Set(parts.map(({ job }) => job))]
 
 const usage = `.ci/run [options] [PART...]: runs the tests, the static checks, and the parts that a change can affect
   --since REF   compares with the merge base of REF (default: the upstream branch)
-  --all         runs every part, as before a release
+  --all         runs every part, as before a release, and fails if a test is skipped for want of a program or root
   --job NAME    runs only what belongs to one hosted job: ${jobNames.join(', ')}
   --list        prints the parts that would run, with their commands
   --list-jobs   prints the hosted jobs that have something to run, as JSON
-  PART          runs only the named parts: ${partNames.join(', ')}`
+  PART          runs only the named parts, also with --all: ${partNames.join(', ')}`
 
 const options = {
   since: { type: 'string' },
@@ -57,14 +57,17 @@ async function main(): Promise<void> {
 
   console.log(describeSelection(verdicts).join('\n'))
   if (values.list) {
-    for (const { name, steps } of selected) console.log([`${name}:`, ...Object.values(steps).flat()].join('\n  '))
+    for (const part of selected) {
+      console.log([`${part.name}:`, ...loads.flatMap((load) => commandsOf([part], load))].join('\n  '))
+    }
     return
   }
   const outcomes = await runSteps(root, selected)
   const leftOut = verdicts.filter(({ isSelected }) => !isSelected)
   const seconds = Math.round(process.uptime()) + Number(process.env['CI_SETUP_SECONDS'] ?? 0)
-  console.log(describeOutcomes(outcomes, leftOut, seconds).join('\n'))
-  process.exitCode = outcomes.every(({ passed }) => passed) ? 0 : 1
+  const ending = { outcomes, leftOut, seconds, allowsSkips: values.all !== true }
+  console.log(describeEnding(ending).join('\n'))
+  process.exitCode = hasPassed(ending) ? 0 : 1
 }
 
 try {

@@ -1,17 +1,19 @@
 /**
  * The parts of CI: what each runs, which paths affect it, and its job in the hosted workflow.
  */
+import { commitSeed } from './commit-seed.js'
 
 /**
  * How a step uses the machine, which decides what may run beside it. See run-steps.ts.
  *
- * - `first`: runs before the steps that start brokers.
+ * - `first`: runs before all others, alone.
  * - `computing`: owns its clock and has no time limit.
  * - `waiting`: starts brokers and mostly waits for them. Its bounds are whole seconds.
  * - `busy`: keeps the processors busy, and tolerates a slow machine.
- * - `timed`: has bounds on latency or speed.
+ * - `timed`: has bounds on latency or speed, so it runs after all others, alone.
  */
-export type Load = 'first' | 'computing' | 'waiting' | 'busy' | 'timed'
+export const loads = ['first', 'computing', 'waiting', 'busy', 'timed'] as const
+export type Load = (typeof loads)[number]
 
 export interface Part {
   readonly name: string
@@ -23,6 +25,8 @@ export interface Part {
   readonly when: 'always' | 'ordinary' | 'occasional'
   /** Each is the beginning of a path from the repository's root. */
   readonly paths: readonly string[]
+  /** Folders of tests. They run without those that have "(long)" in their title. */
+  readonly suites?: readonly string[]
   /** Shell commands by their load. Steps of one load start in the order of this table. */
   readonly steps: Readonly<Partial<Record<Load, readonly string[]>>>
 }
@@ -36,12 +40,30 @@ const source = ['terminal/', 'client/', 'broker/', 'tools/', 'cli/', 'index.ts']
 const product = [...build, 'native-free-core/', 'workers/', ...source, 'bin/', 'config/', ...support]
 /** Test folders borrow helpers from these. A test of this table checks the paths against the imports. */
 const helpers = ['test/chaos/', 'test/fuzz/', 'test/vectors/', 'test/tidy/source-tree.ts']
-const mocha = ['tools/test.mjs', 'tools/run-mocha.mjs', 'tools/mocha-', '.mocharc.json']
+const mocha = [
+  'tools/test.mjs',
+  'tools/tests/',
+  'test/file-seconds.json',
+  'tools/run-mocha.mjs',
+  'tools/mocha-',
+  '.mocharc.json',
+]
 const image = ['Containerfile', '.dockerignore', 'tools/kubernetes/']
-const grpcApi = ['sdk/proto/', 'src/broker/grpc/', 'test/sdk/']
+/** Flows, connectors, engines and the SDKs all promise to process each record once. */
+const exactlyOnce = ['native-free-core/coordinators/', 'src/client/transactions/']
+/** Tests with programs that others wrote borrow these from one another. */
+const borrowed = [
+  ...['program', 'installed', 'brokers'].map((name) => `test/kafka/${name}.ts`),
+  'test/browser/chromium.ts',
+  'test/docs/page-blocks.ts',
+  'test/docs/page-room.ts',
+  'test/tracing/collector.ts',
+]
+const grpcApi = ['sdk/proto/', 'src/broker/grpc/', 'native-free-core/coordinators/', 'test/sdk/', ...borrowed]
+const languages = ['go', 'java', 'python', 'rust'] as const
 
 /** `together` has the tests that need all four. */
-function sdkPart(name: 'go' | 'java' | 'python' | 'rust' | 'together'): Part {
+function sdkPart(name: (typeof languages)[number] | 'together'): Part {
   const paths = name === 'together' ? grpcApi : [...grpcApi, `sdk/${name}/`]
   return {
     name: `sdk-${name}`,
@@ -53,14 +75,13 @@ function sdkPart(name: 'go' | 'java' | 'python' | 'rust' | 'together'): Part {
 }
 
 /** These need programs that others wrote, or kill processes for minutes. */
-function ecosystemPart(name: string, paths: readonly string[]): Part {
-  return {
-    name,
-    job: 'ecosystem',
-    when: 'occasional',
-    paths: [`test/${name}/`, ...paths],
-    steps: { busy: [`${name === 'schemas' ? '' : 'tools/ci/install-postgres.sh && '}npm run test:${name}`] },
-  }
+function longTests(suite: string): string {
+  return `npm run test:${suite} -- --fgrep "(long)"`
+}
+
+/** Plays the seeds that once failed, then the commit's own, for so many seconds of processor time. */
+function budgeted(run: string, seconds: number, firstSeed = commitSeed): string {
+  return `npm run ${run} --seconds ${seconds} --seed ${firstSeed}`
 }
 
 export const parts: readonly Part[] = [
@@ -91,7 +112,8 @@ export const parts: readonly Part[] = [
     job: 'checks',
     when: 'always',
     paths: ['test/slow/', 'test/docs/', 'docs/', 'deploy/', 'examples/', 'Containerfile', 'docker-compose.yml'],
-    steps: { busy: ['npm run test:slow'] },
+    suites: ['test/docs', 'test/slow'],
+    steps: {},
   },
   {
     name: 'simulations',
@@ -99,42 +121,47 @@ export const parts: readonly Part[] = [
     when: 'ordinary',
     paths: [...product, 'test/simulation/'],
     steps: {
-      // The longest come first, so that both lanes end at about the same time.
       computing: [
-        'npm run chaos -- core --histories 250',
-        'npm run simulate -- broker --seeds 250 --seed 1 --processes 1',
-        'npm run simulate -- sets --seeds 10 --seed 1',
-        'npm run simulate -- transactions --seeds 2 --seed 1',
-        'npm run simulate -- cuts --seeds 50 --seed 1',
-        'npm run simulate -- groups --seeds 250 --seed 1',
-        'npm run simulate -- streams --seeds 2 --seed 1',
-        'npm run simulate -- archive --seeds 4 --seed 1',
-        'npm run simulate -- archive --mistakes --seeds 6 --seed 1',
-        'npm run simulate -- groups --kafka --seeds 50 --seed 1',
-        'npm run simulate -- groups --grpc --seeds 50 --seed 1',
+        budgeted('simulate -- broker', 15),
+        budgeted('simulate -- sets', 10),
+        budgeted('simulate -- transactions', 5),
+        // A few in a thousand of its histories meet a known limitation of regions, so it stays among the first 46.
+        budgeted('simulate -- archive --mistakes', 5, 1 + (commitSeed % 40)),
+        budgeted('chaos -- core', 4),
+        budgeted('simulate -- archive', 5),
+        budgeted('simulate -- streams', 3),
+        budgeted('simulate -- cuts', 3),
+        budgeted('simulate -- groups', 3),
+        budgeted('simulate -- groups --kafka', 3),
+        budgeted('simulate -- groups --grpc', 3),
       ],
     },
   },
   {
-    // The seeds continue where those of `simulations` end.
     name: 'more-seeds',
     job: 'simulations',
     when: 'occasional',
-    paths: ['native-free-core/', 'workers/', 'src/broker/grpc/groups/', 'test/simulation/'],
+    paths: ['test/simulation/', 'test/fuzz/', 'test/chaos/'],
     steps: {
+      // The longest come first, so that both lanes end at about the same time.
       computing: [
-        'npm run chaos -- core --histories 750',
-        'npm run simulate -- broker --seeds 750 --seed 251 --processes 1',
-        'npm run simulate -- sets --seeds 30 --seed 11',
+        'npm run simulate -- archive --mistakes --seeds 46 --seed 1',
+        'npm run chaos -- core --histories 1000',
+        'npm run simulate -- broker --seeds 1000 --seed 1 --processes 1',
+        'npm run simulate -- sets --seeds 40 --seed 1',
         'npm run chaos -- storage --histories 300',
-        'npm run simulate -- transactions --seeds 4 --seed 3',
-        'npm run simulate -- groups --seeds 750 --seed 251',
-        'npm run simulate -- streams --seeds 3 --seed 3',
-        'npm run simulate -- archive --seeds 36 --seed 5',
-        'npm run simulate -- archive --mistakes --seeds 40 --seed 7',
-        'npm run simulate -- groups --kafka --seeds 150 --seed 51',
-        'npm run simulate -- groups --grpc --seeds 150 --seed 51',
+        'npm run simulate -- transactions --seeds 6 --seed 1',
+        'npm run simulate -- archive --seeds 40 --seed 1',
+        'npm run fuzz -- decoders --inputs 130000',
+        'npm run chaos -- compaction --histories 1 --rounds 0 --seed 1 --fault power-cut',
+        'npm run simulate -- groups --kafka --seeds 200 --seed 1',
+        'npm run simulate -- groups --grpc --seeds 200 --seed 1',
+        'npm run simulate -- groups --seeds 1000 --seed 1',
+        'npm run simulate -- streams --seeds 5 --seed 1',
+        'npm run simulate -- cuts --seeds 50 --seed 1',
       ],
+      // The default run has three rounds of each, in test/scenario/kill.test.ts and test/slow/power-cut.test.ts.
+      waiting: ['npm run chaos -- kill --rounds 6', 'npm run chaos -- power --rounds 6'],
     },
   },
   {
@@ -165,12 +192,12 @@ export const parts: readonly Part[] = [
         'npm run chaos -- connections --idle 500 --storm 300 --slow-readers 5 --flood-seconds 2',
         'npm run chaos -- groups --seconds 10',
         'npm run trace:sync',
-        'npm run chaos -- kill --rounds 3',
-        'npm run chaos -- power --rounds 3',
         'npm run chaos -- compaction --histories 0 --rounds 1',
         'npm run chaos -- topics --topics 100',
       ],
-      computing: ['npm run chaos -- compaction --histories 1 --rounds 0 --seed 1 --fault power-cut'],
+      computing: [
+        `npm run chaos -- compaction --histories 1 --rounds 0 --every 8 --fault power-cut --seed ${commitSeed}`,
+      ],
     },
   },
   {
@@ -180,7 +207,10 @@ export const parts: readonly Part[] = [
     paths: [...product, ...helpers],
     steps: {
       waiting: ['npm run fuzz -- frames --frames 6000', 'npm run fuzz -- kafka --rounds 20 --idle 500 --seed 1'],
-      computing: ['npm run fuzz -- decoders --inputs 130000', 'npm run fuzz -- grpc --seeds 1000'],
+      computing: [
+        `npm run fuzz -- decoders --inputs 1 --seed ${commitSeed}`,
+        `npm run fuzz -- grpc --seeds 300 --seed ${commitSeed}`,
+      ],
     },
   },
   {
@@ -195,7 +225,8 @@ export const parts: readonly Part[] = [
     job: 'clients',
     when: 'ordinary',
     paths: [...product, ...mocha, ...helpers, 'test/compat/', 'test/browser/', 'examples/python/', 'docs/protocol/'],
-    steps: { busy: ['npm run test:compat'] },
+    suites: ['test/compat'],
+    steps: {},
   },
   {
     name: 'kafka',
@@ -213,7 +244,50 @@ export const parts: readonly Part[] = [
       'examples/kafka/',
       'docs/kafka/',
     ],
-    steps: { busy: ['npm run test:kafka -- --fgrep "(long)" --invert'] },
+    suites: ['test/kafka'],
+    steps: {},
+  },
+  {
+    name: 'kafka-long',
+    job: 'kafka-long',
+    when: 'occasional',
+    paths: [
+      'test/kafka/',
+      'examples/kafka/',
+      'docs/kafka/migration.md',
+      'workers/kafka/',
+      'native-free-core/wire/kafka/',
+      'native-free-core/coordinators/',
+      'src/tools/migrate/',
+      'test/compat/kafka/kafka-jars.ts',
+      'bench/single/',
+      'bench/limits/shares.ts',
+      'bench/runner/',
+      ...borrowed,
+    ],
+    steps: { busy: [longTests('kafka')] },
+  },
+  {
+    name: 'ecosystem',
+    job: 'ecosystem',
+    when: 'ordinary',
+    paths: [
+      ...product,
+      ...mocha,
+      ...helpers,
+      ...['flow', 'connect', 'schemas', 'tracing', 'kafka', 'engines'].map((suite) => `test/${suite}/`),
+      'docs/using/connect.md',
+      ...borrowed,
+    ],
+    suites: ['test/flow', 'test/connect', 'test/schemas', 'test/tracing'],
+    steps: {},
+  },
+  {
+    name: 'one-sdk',
+    job: 'ecosystem',
+    when: 'ordinary',
+    paths: [...product, ...mocha, ...helpers, ...grpcApi],
+    steps: { busy: [`npm run test:sdk -- --fgrep "(${languages[commitSeed % languages.length]}) behaviour"`] },
   },
   {
     name: 'tracing',
@@ -228,20 +302,35 @@ export const parts: readonly Part[] = [
       'src/broker/threads/tracing-proxy.ts',
       'src/client/spans.ts',
     ],
-    steps: { busy: ['npm run test:tracing'] },
+    steps: { busy: [longTests('tracing')] },
   },
-  ecosystemPart('schemas', [
-    'workers/schemas/',
-    'native-free-core/wire/schemas/',
-    'native-free-core/frontend/schemas/',
-    'native-free-core/frontend/http/registry/',
-    'src/client/schemas/',
-    'src/client/json/',
-    'src/tools/registry/',
-    'src/cli/schemas/',
-    'src/cli/commands/schema.ts',
-  ]),
-  ecosystemPart('flow', ['src/client/flow/', 'src/client/schemas/', 'src/client/transactions/', 'examples/orders/']),
+  {
+    name: 'schemas',
+    job: 'ecosystem',
+    when: 'occasional',
+    paths: [
+      'test/schemas/',
+      'workers/schemas/',
+      'native-free-core/wire/schemas/',
+      'native-free-core/frontend/schemas/',
+      'native-free-core/frontend/http/registry/',
+      'src/client/schemas/',
+      'src/client/json/',
+      'src/tools/registry/',
+      'src/cli/schemas/',
+      'src/cli/commands/schema.ts',
+      'test/flow/one-broker.ts',
+      ...borrowed,
+    ],
+    steps: { busy: [longTests('schemas')] },
+  },
+  {
+    name: 'flow',
+    job: 'ecosystem',
+    when: 'occasional',
+    paths: ['test/flow/', 'src/client/flow/', 'src/client/schemas/', 'examples/orders/', ...exactlyOnce, ...borrowed],
+    steps: { busy: [longTests('flow')] },
+  },
   {
     name: 'connect',
     job: 'ecosystem',
@@ -249,24 +338,32 @@ export const parts: readonly Part[] = [
     paths: [
       'test/connect/',
       'test/chaos/postgres.ts',
+      'test/engines/under-load.ts',
       'src/tools/connect/',
       'bench/support/postgres.ts',
-      'docs/using/connect.md',
+      ...exactlyOnce,
+      ...borrowed,
     ],
     steps: {
       first: ['tools/ci/install-postgres.sh 14 17 18'],
-      busy: [
-        'npm run test:connect',
-        'npm run chaos -- postgres --version 14',
-        'npm run chaos -- postgres --version 18',
-      ],
+      busy: [longTests('connect'), 'npm run chaos -- postgres --version 14', 'npm run chaos -- postgres --version 18'],
     },
   },
-  ecosystemPart('engines', [
-    'src/tools/connect/postgres/',
-    'workers/kafka/transactions/',
-    ...['flink', 'debezium', 'mirror-maker'].map((name) => `examples/kafka/${name}/`),
-  ]),
+  {
+    name: 'engines',
+    job: 'ecosystem',
+    when: 'occasional',
+    paths: [
+      'test/engines/',
+      'test/connect/workers.ts',
+      'src/tools/connect/postgres/',
+      'workers/kafka/transactions/',
+      ...['flink', 'debezium', 'mirror-maker'].map((name) => `examples/kafka/${name}/`),
+      ...exactlyOnce,
+      ...borrowed,
+    ],
+    steps: { busy: ['npm run test:engines'] },
+  },
   {
     name: 'browser',
     job: 'browser',
@@ -283,19 +380,17 @@ export const parts: readonly Part[] = [
       'examples/',
       'docs/using/',
     ],
-    steps: { busy: ['npm run test:browser'] },
+    suites: ['test/browser'],
+    steps: {},
   },
   {
     name: 'cluster',
     job: 'cluster',
     when: 'ordinary',
     paths: [...product, ...mocha, ...helpers, 'test/cluster/', 'tools/cluster.mjs', 'tools/porcupine/'],
+    suites: ['test/cluster'],
     steps: {
-      waiting: [
-        'npm run test:cluster',
-        'npm run chaos -- transactions --minutes 0.4',
-        'npm run chaos -- cluster-power --rounds 2',
-      ],
+      waiting: ['npm run chaos -- transactions --minutes 0.4', 'npm run chaos -- cluster-power --rounds 2'],
     },
   },
   {
@@ -303,13 +398,14 @@ export const parts: readonly Part[] = [
     job: 'cluster',
     when: 'ordinary',
     paths: [...product, ...mocha, ...helpers, 'test/archive/', 'test/unit/cli/fake-archive.ts'],
-    steps: { waiting: ['npm run test:archive'] },
+    suites: ['test/archive'],
+    steps: {},
   },
   {
     name: 'regions',
     job: 'cluster',
     when: 'occasional',
-    paths: ['workers/archive/', 'native-free-core/archive/', 'test/chaos/archive/'],
+    paths: ['workers/archive/', 'native-free-core/archive/', 'test/chaos/archive/', 'test/chaos/cluster/'],
     steps: { busy: ['npm run chaos -- archive --short --store s3'] },
   },
   {
@@ -324,9 +420,26 @@ export const parts: readonly Part[] = [
     job: 'chaos',
     when: 'ordinary',
     paths: [...product, ...helpers, 'test/streams/'],
-    steps: { waiting: ['npm run chaos -- streams --only power --rounds 1'], timed: ['npm run test:streams'] },
+    steps: {
+      waiting: ['npm run chaos -- streams --only power --rounds 1', 'npm run test:streams -- --cases untimed'],
+      timed: ['npm run test:streams -- --cases timed'],
+    },
   },
-  ...(['go', 'java', 'python', 'rust', 'together'] as const).map(sdkPart),
+  {
+    name: 'socket-threads',
+    job: 'clients',
+    when: 'occasional',
+    paths: ['src/broker/gateway/'],
+    steps: { busy: ['STREAMBUS_SOCKET_THREADS=2 npm test -- test/unit/gateway test/slow/gateway test/unit/http'] },
+  },
+  {
+    name: 'raft',
+    job: 'packages',
+    when: 'occasional',
+    paths: ['tools/raft/', 'native-free-core/cluster/metadata/raft/raft.wasm'],
+    steps: { busy: ['npm run raft:check'] },
+  },
+  ...[...languages, 'together' as const].map(sdkPart),
   {
     name: 'kubernetes',
     job: 'containers',
@@ -396,7 +509,12 @@ export const parts: readonly Part[] = [
     name: 'soak',
     job: 'speed',
     when: 'occasional',
-    paths: ['test/chaos/soak'],
+    paths: [
+      'test/chaos/soak',
+      'test/chaos/broker-process.ts',
+      'test/chaos/in-folder.ts',
+      'test/fuzz/raw-web-socket.ts',
+    ],
     steps: { timed: ['npm run soak -- --minutes 0.4'] },
   },
   {

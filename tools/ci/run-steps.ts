@@ -2,59 +2,73 @@
  * Runs the steps of CI side by side, as far as their loads allow. Every step runs, even if another has failed.
  */
 import { spawn } from 'node:child_process'
-import { cpus } from 'node:os'
+import { appendFileSync, mkdirSync, readFileSync, rmSync } from 'node:fs'
+import { join } from 'node:path'
+import type { Times } from '../tests/time-table.js'
 import type { Load, Part } from './part-table.js'
 
-export interface Outcome {
+export interface Outcome extends Times {
   readonly command: string
   readonly passed: boolean
-  /** The end of what the step printed. */
+  /** All that the step printed. */
   readonly output: string
+  /** The file that keeps the output of a step that failed. */
+  readonly logFile: string
 }
 
 /**
  * Waiting steps have time bounds, so they get a processor before busy ones do. Computing steps get what is left.
  */
 const niceness: Readonly<Record<Load, number>> = { first: 0, waiting: 0, busy: 5, computing: 19, timed: 0 }
-const keptOutputLength = 32_768
+
+/** The suites of all parts share the lanes of one step, which starts the longest files first. */
+export function commandsOf(parts: readonly Part[], load: Load): string[] {
+  const suites = load === 'waiting' ? parts.flatMap(({ suites = [] }) => suites) : []
+  const shared = suites.length === 0 ? [] : [`npm test -- ${suites.join(' ')} --fgrep "(long)" --invert`]
+  return [...shared, ...new Set(parts.flatMap(({ steps }) => steps[load] ?? []))]
+}
 
 /**
- * Two lanes of computing steps fill the pauses of all others, until the timed steps get the machine to themselves.
- * Busy steps never overlap each other, because some of them write the same declaration files.
+ * Computing steps fill the pauses of the waiting and the busy ones. The first and the timed steps have the machine to
+ * themselves. Busy steps never overlap each other, because some of them write the same declaration files.
  */
 export async function runSteps(root: string, parts: readonly Part[]): Promise<Outcome[]> {
   const outcomes: Outcome[] = []
+  const logFolder = join(root, 'build/ci-logs')
+  rmSync(logFolder, { recursive: true, force: true })
+  mkdirSync(logFolder, { recursive: true })
+  let started = 0
   const run = async (load: Load, laneCount = 1): Promise<void> => {
-    const queue = parts.flatMap(({ steps }) => steps[load] ?? [])
+    const queue = commandsOf(parts, load)
     const lane = async (): Promise<void> => {
       for (let command = queue.shift(); command !== undefined; command = queue.shift()) {
-        outcomes.push(await runStep(root, command, load))
+        outcomes.push(await runStep(root, command, load, join(logFolder, `${++started}.log`)))
       }
     }
     await Promise.all(Array.from({ length: laneCount }, lane))
   }
-  const computing = run('computing', 2)
   await run('first')
-  await Promise.all([run('waiting'), run('busy'), computing])
+  await Promise.all([run('waiting', 2), run('busy'), run('computing', 2)])
   await run('timed')
   return outcomes
 }
 
-async function runStep(root: string, command: string, load: Load): Promise<Outcome> {
+async function runStep(root: string, command: string, load: Load, logFile: string): Promise<Outcome> {
   const startMs = performance.now()
-  const idleBeforeMs = idleMs()
   console.log(`==> ${command}`)
-  const child = spawn('nice', ['-n', String(niceness[load]), 'sh', '-c', command.replace(/^npm /, 'npm -s ')], {
+  appendFileSync(logFile, `==> ${command}\n`)
+  const timesFile = `${logFile}.times`
+  const script = `(${command.replace(/^npm /, 'npm -s ')}); code=$?; times >"$0"; exit $code`
+  const child = spawn('nice', ['-n', String(niceness[load]), 'sh', '-c', script, timesFile], {
     cwd: root,
     // Everything is built already, and another build would replace the files of the steps beside this one.
     env: { ...process.env, CI_PREPARED_CLONE: root },
     stdio: ['ignore', 'pipe', 'pipe'],
   })
-  let output = ''
   for (const stream of [child.stdout, child.stderr]) {
-    stream.setEncoding('utf8').on('data', (text: string) => {
-      process.stdout.write(text)
-      output = (output + text).slice(-keptOutputLength)
+    stream.on('data', (bytes: Buffer) => {
+      process.stdout.write(bytes)
+      appendFileSync(logFile, bytes)
     })
   }
   const passed = await new Promise<boolean>((resolve) => {
@@ -64,14 +78,19 @@ async function runStep(root: string, command: string, load: Load): Promise<Outco
   })
   child.stdout.destroy()
   child.stderr.destroy()
-  const tookMs = performance.now() - startMs
-  const idle = `the machine was ${Math.round((100 * (idleMs() - idleBeforeMs)) / tookMs)} % idle`
-  console.log(`==> ${command}: ${passed ? 'passed' : 'FAILED'} in ${(tookMs / 1000).toFixed(1)} s; ${idle}`)
-  return { command, passed, output }
+  const seconds = (performance.now() - startMs) / 1000
+  console.log(`==> ${command}: ${passed ? 'passed' : 'FAILED'} in ${seconds.toFixed(1)} s`)
+  const output = readFileSync(logFile, 'utf8')
+  if (passed) rmSync(logFile)
+  return { command, passed, output, logFile, seconds, cpuSeconds: takeCpuSeconds(timesFile) }
 }
 
-/** Returns how long the average processor has been idle since the machine started. */
-function idleMs(): number {
-  const all = cpus()
-  return all.reduce((sum, { times }) => sum + times.idle, 0) / all.length
+/** Adds up what the shell's `times` has written, such as `1m2.5s 0m0.3s`. A killed shell has written nothing. */
+function takeCpuSeconds(timesFile: string): number {
+  const times = [...readFileSync(timesFile, { encoding: 'utf8', flag: 'a+' }).matchAll(/(\d+)m([\d.,]+)s/g)]
+  rmSync(timesFile)
+  return times.reduce(
+    (sum, [, minutes, seconds = '']) => sum + 60 * Number(minutes) + Number(seconds.replace(',', '.')),
+    0,
+  )
 }

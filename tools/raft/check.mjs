@@ -2,7 +2,7 @@
  * `npm run raft:check`: builds raft.wasm anew and compares it with the checked-in artifact.
  * With `-- --conformance`, it runs etcd's own tests in WebAssembly, over the twin of its messages (some minutes).
  * `node tools/raft/check.mjs --write` builds and replaces the artifact and its sha256.
- * Where Go is missing, the first compares the artifact with its sha256 only, and says so.
+ * Where Go is missing, the first compares the artifact with its sha256 only, and says so. `--checksum` does only that.
  */
 import { spawnSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
@@ -42,8 +42,9 @@ function check(workFolder) {
   const expected = readFileSync(hashFile, 'utf8').slice(0, 64)
   const actual = sha256(brotliDecompressSync(readFileSync(artifact)))
   if (actual !== expected) return fail(`raft.wasm.br holds ${actual}, raft.wasm.sha256 says ${expected}`)
+  if (process.argv[2] === '--checksum') return true
   if (!hasGo()) {
-    console.log(`raft: the artifact is ${actual}; Go is missing, so it was not built anew`)
+    console.log(`left out: the build of raft.wasm, because Go is not installed; the artifact is ${actual}`)
     return true
   }
   const built = build(workFolder)

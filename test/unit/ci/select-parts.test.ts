@@ -3,7 +3,8 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { parts } from '../../../tools/ci/part-table.js'
+import { loads, parts } from '../../../tools/ci/part-table.js'
+import { commandsOf } from '../../../tools/ci/run-steps.js'
 import { type Change, selectParts } from '../../../tools/ci/select-parts.js'
 import { chooseRun } from '../../../tools/runs/choose-run.js'
 import { families } from '../../../tools/runs/run-table.js'
@@ -28,10 +29,10 @@ describe('the selection of CI', () => {
     expect(selected('unknown')).to.deep.equal(ordinary)
   })
 
-  it('has all seeds of the simulations too when the core or a worker has changed', () => {
-    for (const path of ['native-free-core/base/a.ts', 'workers/shard/a.ts']) {
-      expect(selected([path]), path).to.have.members([...ordinary, 'more-seeds'])
-    }
+  it('has all that promises to process once when a coordinator has changed', () => {
+    const promising = ['kafka-long', 'flow', 'connect', 'engines', 'sdk-go', 'sdk-java', 'sdk-python', 'sdk-rust']
+    expect(selected(['native-free-core/coordinators/transaction/a.ts'])).to.include.members([...ordinary, ...promising])
+    expect(selected(['src/client/transactions/a.ts'])).to.include.members(['flow', 'connect', 'engines'])
   })
 
   it('has every ordinary part when a path is unknown, and names that path', () => {
@@ -41,7 +42,12 @@ describe('the selection of CI', () => {
 
   it('has the parts of each changed folder', () => {
     expect(selected(['console/main.tsx'])).to.deep.equal([...always, 'browser'])
-    expect(selected(['docs/kafka/migration.md', 'test/cluster/a.ts'])).to.deep.equal([...always, 'kafka', 'cluster'])
+    expect(selected(['docs/kafka/migration.md', 'test/cluster/a.ts'])).to.deep.equal([
+      ...always,
+      'kafka',
+      'kafka-long',
+      'cluster',
+    ])
   })
 
   it('has an occasional part when its own files have changed', () => {
@@ -61,7 +67,7 @@ describe('the selection of CI', () => {
   it('has an SDK only when it or the API has changed', () => {
     const sdks = ['sdk-go', 'sdk-java', 'sdk-python', 'sdk-rust', 'sdk-together']
     expect(selected(['sdk/go/client.go', 'sdk/rust/README.md'])).to.deep.equal([...always, 'sdk-go', 'sdk-rust'])
-    expect(selected(['sdk/proto/streambus/v1/streambus.proto'])).to.deep.equal([...always, ...sdks])
+    expect(selected(['sdk/proto/streambus/v1/streambus.proto'])).to.deep.equal([...always, 'one-sdk', ...sdks])
     expect(selected(['src/broker/grpc/status.ts'])).to.have.members([...ordinary, ...sdks])
   })
 
@@ -72,7 +78,10 @@ describe('the selection of CI', () => {
 
 describe('the table of parts', () => {
   const { scripts }: { scripts: Record<string, string> } = JSON.parse(readText('package.json'))
-  const commandsOf = (part: (typeof parts)[number]): string[] => Object.values(part.steps).flat()
+  const entriesOfPart = (part: (typeof parts)[number]): string[] => [
+    ...(part.suites ?? []).flatMap((suite) => listFiles(['.test.ts'], suite)),
+    ...loads.flatMap((load) => commandsOf([part], load)).flatMap(entriesOf),
+  ]
 
   /** Returns the test sources that a command starts from. */
   function entriesOf(command: string): string[] {
@@ -103,15 +112,30 @@ describe('the table of parts', () => {
   }
 
   it('has a short form of every long run', () => {
-    const started = parts.flatMap(commandsOf).flatMap(entriesOf)
+    const started = parts.flatMap(entriesOfPart)
     for (const { program } of Object.values(families).flatMap(({ runs }) => Object.values(runs))) {
       expect(started).to.include(program.replace(/js$/, 'ts'))
     }
   })
 
-  for (const part of parts.filter(({ when }) => when === 'ordinary')) {
+  it('runs every file of tests, and its long tests too', () => {
+    const commands = parts.flatMap(({ steps }) => Object.values(steps).flat())
+    const started = new Set(parts.flatMap(entriesOfPart))
+    const files = listFiles(['.test.ts'], 'test').filter(
+      (path) => !/^test\/(unit|scenario|concurrency|tidy)\//.test(path),
+    )
+    expect(files.filter((path) => !started.has(path))).to.deep.equal([])
+    for (const path of files.filter((one) => readText(one).includes(' (long)'))) {
+      expect(commands, path).to.include(`npm run test:${path.split('/')[1]} -- --fgrep "(long)"`)
+    }
+  })
+
+  /** The ordinary parts exercise these, so a change to them need not start hours of occasional ones. */
+  const isCommon = (path: string): boolean => /^(test\/(support|tidy|vectors)|bench\/support)\//.test(path)
+
+  for (const part of parts.filter(({ when }) => when !== 'always')) {
     it(`selects ${part.name} for every file that its tests import`, () => {
-      const imported = importedFrom(commandsOf(part).flatMap(entriesOf))
+      const imported = importedFrom(entriesOfPart(part)).filter((path) => part.when === 'ordinary' || !isCommon(path))
       expect(imported.filter((path) => !selected([path]).includes(part.name))).to.deep.equal([])
     })
   }

@@ -12,7 +12,7 @@ describe('a live view on a terminal', () => {
   before(function () {
     const why = whyNoPty()
     if (why === undefined) return
-    console.log(`    skipped: ${why}`)
+    console.log(`    left out: ${why}`)
     this.skip()
   })
 
