@@ -17,13 +17,17 @@ import type { Uuid } from '#core/base/bytes/uuid.js'
 import { assert } from '#core/base/errors/assert.js'
 import type { ErrorName } from '#core/base/errors/error-table.js'
 import { BatchRefusalError } from '#core/base/errors/batch-refusal-error.js'
+import { type ReasonFields, withReason } from '#core/base/errors/error-reasons.js'
+import { reasonInReleasedWords } from '#core/base/errors/released-words.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import {
   Api,
   type DeliveryPush,
+  type ErrorDetail,
   type HelloResponse,
   readDeliveryPush,
   readErrorBody,
+  readErrorDetail,
   readFailurePush,
   readHelloResponse,
   readProduceRefusal,
@@ -40,7 +44,7 @@ import {
   messageHeaderBytes,
   readFrame,
 } from '#core/wire/protocol/frame.js'
-import { protocolVersion } from '#core/wire/protocol/protocol-version.js'
+import { protocolVersion, reasonProtocolVersion } from '#core/wire/protocol/protocol-version.js'
 import { RequestsByNumber } from '#core/wire/protocol/requests-by-number.js'
 import { type BackoffOptions, backoffMs, reconnectBackoff } from './backoff.js'
 
@@ -98,7 +102,13 @@ const refusals: ReadonlySet<ErrorName> = new Set([
 ])
 /** The requests did not cause the disconnect, so they get an error that allows a retry on the next connection. */
 function interruptedBy(cause: StreamBusError): StreamBusError {
-  return new StreamBusError('NETWORK_EXCEPTION', `the connection ended before the answer: ${cause.message}`, { cause })
+  const message = `the connection ended before the answer: ${cause.message}`
+  return withReason(new StreamBusError('NETWORK_EXCEPTION', message, { cause }), cause)
+}
+
+/** `detail` is false if the broker is too old to send one. A reason of a later release equals none of ours. */
+function explained(error: StreamBusError, detail: ErrorDetail | false): StreamBusError {
+  return withReason(error, (detail as ReasonFields | false) || reasonInReleasedWords(error))
 }
 
 /** A frame is sent once it reaches this size, because packing more messages into it saves nothing. */
@@ -257,7 +267,8 @@ export class ClientSession {
     if (header.api === Api.SubscriptionEnd) return this.listener.subscriptionEnded(readSubscriptionEndPush(body))
     if (header.api === Api.Failure) {
       const { code, message } = readFailurePush(body)
-      this.farewell = StreamBusError.fromFailure(code, message)
+      const detail = body.remainingBytes > 0 && readErrorDetail(body)
+      this.farewell = explained(StreamBusError.fromFailure(code, message), detail)
       return
     }
     this.listener.pushed?.(header.api, body)
@@ -275,12 +286,14 @@ export class ClientSession {
     this.produceBytesInFlight -= request.produceBytes
     if ((header.flags & MessageFlag.error) === 0) return request.handler.succeeded(body)
     const { code, message } = readErrorBody(body)
+    const version = this.hello?.protocolVersion ?? 0
+    const detail = request.api !== Api.Hello && version >= reasonProtocolVersion && readErrorDetail(body)
     let error = StreamBusError.fromCode(code, message)
     if (request.api === Api.Produce && body.remainingBytes > 0) {
       const { records, nextSequence } = readProduceRefusal(body)
       error = new BatchRefusalError(error.name, message, records, nextSequence)
     }
-    request.handler.failed(error)
+    request.handler.failed(explained(error, detail))
     // The broker decides whether a refused renewal ends the connection.
     if (request.api === Api.Hello || (request.api === Api.Authenticate && this.state !== 'ready')) throw error
   }

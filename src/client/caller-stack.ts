@@ -3,6 +3,7 @@
  * function resumes after an await, so the stack is captured there, and only on failure.
  * Runs on: main thread of clients, browsers. Touches: nothing.
  */
+import { withReason } from '#core/base/errors/error-reasons.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 
 /** Available in V8 and in newer browsers. */
@@ -14,7 +15,7 @@ const { captureStackTrace } = Error as { captureStackTrace?: (error: object, abo
 export function withCallerStack(error: unknown): unknown {
   if (!StreamBusError.is(error) || captureStackTrace === undefined) return error
   const { name, message, cause, remedy, retriable } = error
-  const copy = new StreamBusError(name, message, { cause, remedy, retriable })
+  const copy = withReason(new StreamBusError(name, message, { cause, remedy, retriable }), error)
   captureStackTrace(copy, withCallerStack)
   return copy
 }

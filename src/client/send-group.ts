@@ -3,6 +3,7 @@
  * Runs on: main thread of clients, browsers. Touches: the batches.
  */
 import type { ProduceBatch } from '#core/client/produce-batch.js'
+import { withReason } from '#core/base/errors/error-reasons.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { RecordMetadata } from './producer-options.js'
 
@@ -58,6 +59,6 @@ export class SendGroup {
   private failure(first: StreamBusError, index: number, errors: readonly unknown[]): StreamBusError {
     const failedCount = errors.filter((error) => error !== undefined).length
     const message = `${failedCount} of ${errors.length} records failed, first number ${index}: ${first.message}`
-    return new StreamBusError(first.name, message, { cause: first, remedy: first.remedy })
+    return withReason(new StreamBusError(first.name, message, { cause: first, remedy: first.remedy }), first)
   }
 }

@@ -2,6 +2,7 @@
  * The one error class: a row of the error table with a message that says what was wrong and what to do.
  * Runs on: every thread, and browsers. Touches: nothing.
  */
+import type { ErrorReason } from './error-reasons.js'
 import { type ErrorName, errorNameOf, errorTable } from './error-table.js'
 
 /** Works across copies of this module in one process, where instanceof does not. */
@@ -16,6 +17,10 @@ export class StreamBusError extends Error {
   readonly code: number
   readonly retriable: boolean
   readonly remedy: string
+  /** @internal Tells apart errors with the same name. See error-reasons.ts. */
+  declare readonly reason?: ErrorReason
+  /** @internal */
+  declare readonly subject?: string
   /** @internal */
   readonly [brand] = true
 

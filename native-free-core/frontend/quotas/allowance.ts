@@ -5,6 +5,7 @@
  * A read takes a while, and its size is known only afterwards. So a pass costs an advance, which the real amount
  * replaces. Otherwise all waiting clients would pass at once.
  */
+import { withReason } from '#core/base/errors/error-reasons.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { GateName, Meter } from '../fair/account.js'
 import type { Bucket, BucketWaiter } from './bucket.js'
@@ -41,7 +42,7 @@ export class Allowance implements BucketWaiter {
   }
 
   /**
-   * Names no user, because a ticket's holder or a client id's other users may read it. The client's `put` recognizes
+   * Names no user, because a ticket's holder or a client id's other users may read it. Released clients look for
    * the words "above its quota".
    */
   get text(): string {
@@ -51,7 +52,7 @@ export class Allowance implements BucketWaiter {
 
   refusal(): QuotaError {
     const remedy = 'Try again later, send less, or ask an admin to raise it with `streambus quota set`.'
-    return new QuotaError('THROTTLING_QUOTA_EXCEEDED', this.text, { remedy })
+    return withReason(new QuotaError('THROTTLING_QUOTA_EXCEEDED', this.text, { remedy }), { reason: 'ABOVE_QUOTA' })
   }
 
   /** Calls `resume` once, when it is worth asking again. */

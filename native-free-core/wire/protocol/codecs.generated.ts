@@ -32,6 +32,26 @@ export function readErrorBody(reader: ByteReader): ErrorBody {
   }
 }
 
+/** Struct ErrorDetail. */
+export interface ErrorDetail {
+  /** Tells apart errors with the same code. Empty: the code says it all. */
+  readonly reason: string
+  /** What the reason is about, or empty. */
+  readonly subject: string
+}
+
+export function writeErrorDetail(writer: ByteWriter, value: ErrorDetail): void {
+  writer.string(value.reason)
+  writer.string(value.subject)
+}
+
+export function readErrorDetail(reader: ByteReader): ErrorDetail {
+  return {
+    reason: reader.string(),
+    subject: reader.string(),
+  }
+}
+
 /** Struct RecordError. */
 export interface RecordError {
   /** The record's place in its batch, counted from 0. */
@@ -1476,7 +1496,7 @@ export function readInitProducerIdResponse(reader: ByteReader): InitProducerIdRe
   }
 }
 
-/** Appends one record batch to one partition. With acks 0 there is no answer, not even an error. From protocol version 4 on, a ProduceRefusal may follow the ErrorBody. */
+/** Appends one record batch to one partition. With acks 0 there is no answer, not even an error. From protocol version 4 on, an error may end with a ProduceRefusal. */
 export interface ProduceRequest {
   /** The partition's id from Metadata. It is never reused in a cluster. */
   readonly partitionId: number
@@ -1792,7 +1812,7 @@ export function readClusterStatusResponse(reader: ByteReader): ClusterStatusResp
   }
 }
 
-/** Says why the broker closes the connection. It is the last message. */
+/** Says why the broker closes the connection. It is the last message. From protocol version 5 on, an ErrorDetail may follow its fields. */
 export interface FailurePush {
   /** The error's code. */
   readonly code: number

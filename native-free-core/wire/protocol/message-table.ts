@@ -124,6 +124,10 @@ export const structRows: Readonly<Record<string, readonly FieldRow[]>> = {
     field('code', 'i16', 'The error\'s code.'),
     field('message', 'string', 'What is wrong, with the value.'),
   ],
+  ErrorDetail: [
+    field('reason', 'string', 'Tells apart errors with the same code. Empty: the code says it all.'),
+    field('subject', 'string', 'What the reason is about, or empty.'),
+  ],
   RecordError: [
     field('index', 'u32', 'The record\'s place in its batch, counted from 0.'),
     field('message', 'string', 'What is wrong with this record.'),
@@ -494,7 +498,7 @@ export const messageRows: Readonly<Record<string, MessageRow>> = {
   Produce: {
     api: 9, kind: 'request', since: 1, operation: 'write', resource: 'topic',
     about: 'Appends one record batch to one partition. With acks 0 there is no answer, not even an error. '
-      + 'From protocol version 4 on, a ProduceRefusal may follow the ErrorBody.',
+      + 'From protocol version 4 on, an error may end with a ProduceRefusal.',
     fields: [
       partition,
       field('acks', 'i16', '0: no answer. 1: answer when the leader has stored the batch. -1: when all in-sync '
@@ -602,7 +606,8 @@ export const messageRows: Readonly<Record<string, MessageRow>> = {
   },
   Failure: {
     api: 18, kind: 'push', since: 1, operation: 'none', resource: 'none',
-    about: 'Says why the broker closes the connection. It is the last message.',
+    about: 'Says why the broker closes the connection. It is the last message. '
+      + 'From protocol version 5 on, an ErrorDetail may follow its fields.',
     fields: [
       field('code', 'i16', 'The error\'s code.'),
       field('message', 'string', 'What is wrong, and what to do.'),

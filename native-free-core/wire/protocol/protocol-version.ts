@@ -3,7 +3,10 @@
  * the table.
  * Runs on: every thread, and browsers. Touches: nothing.
  */
-export const protocolVersion = 4
+export const protocolVersion = 5
+
+/** From this version on, an error and a Failure go on with an ErrorDetail. */
+export const reasonProtocolVersion = 5
 
 /** From this version on, the error of a Produce goes on with a ProduceRefusal. */
 export const refusalProtocolVersion = 4

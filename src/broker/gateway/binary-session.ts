@@ -22,7 +22,11 @@ import type { ProduceOutcome } from '#core/frontend/shards/produce-target.js'
 import type { Subscription } from '#core/frontend/reads/subscriptions.js'
 import * as codecs from '#core/wire/protocol/codecs.generated.js'
 import { FrameWriter, MessageFlag, messageHeaderBytes, writeMessageHead } from '#core/wire/protocol/frame.js'
-import { clusterProtocolVersion, refusalProtocolVersion } from '#core/wire/protocol/protocol-version.js'
+import {
+  clusterProtocolVersion,
+  reasonProtocolVersion,
+  refusalProtocolVersion,
+} from '#core/wire/protocol/protocol-version.js'
 import { tokenMissing } from './session-errors.js'
 import { Session } from './session.js'
 
@@ -51,6 +55,7 @@ export class BinarySession extends Session {
   isGreeted = false
   private knowsClusters = false
   private readsRefusals = false
+  private readsReasons = false
   private out = new FrameWriter(512)
 
   override leadingProduceBytes(frame: Uint8Array): number {
@@ -163,7 +168,7 @@ export class BinarySession extends Session {
     } else {
       const error = this.services.errorIn(outcome)
       const body = this.out.begin(produceApi, MessageFlag.response | MessageFlag.error, token)
-      codecs.writeErrorBody(body, this.errorBodyOf(error))
+      this.writeError(body, error)
       if (this.readsRefusals && error instanceof BatchRefusalError) codecs.writeProduceRefusal(body, error)
       this.out.end()
     }
@@ -202,7 +207,9 @@ export class BinarySession extends Session {
 
   private answerError(apiNumber: number, correlationId: number, error: unknown, startedMs: number): void {
     if (this.isClosed) return
-    this.out.error(apiNumber, correlationId, this.errorBodyOf(StreamBusError.from(error)))
+    const body = this.out.begin(apiNumber, MessageFlag.response | MessageFlag.error, correlationId)
+    this.writeError(body, StreamBusError.from(error))
+    this.out.end()
     this.context.metrics.answered(kindOf(apiNumber), performance.now() - startedMs, true)
     this.context.router.flushLater(this)
   }
@@ -212,10 +219,20 @@ export class BinarySession extends Session {
     return { code: isUnknown ? errorTable.NETWORK_EXCEPTION.code : code, message: cut(message) }
   }
 
+  private writeError(body: ByteWriter, error: StreamBusError): void {
+    codecs.writeErrorBody(body, this.errorBodyOf(error))
+    this.writeReason(body, error)
+  }
+
+  private writeReason(body: ByteWriter, { reason, subject = '' }: StreamBusError): void {
+    if (this.readsReasons) codecs.writeErrorDetail(body, { reason: reason ?? '', subject: cut(subject) })
+  }
+
   private greeted({ protocolVersion }: codecs.HelloResponse): void {
     this.isGreeted = true
     this.knowsClusters = protocolVersion >= clusterProtocolVersion
     this.readsRefusals = protocolVersion >= refusalProtocolVersion
+    this.readsReasons = protocolVersion >= reasonProtocolVersion
   }
 
   private watchLeaders(): void {
@@ -268,6 +285,7 @@ export class BinarySession extends Session {
     const writer = new FrameWriter(256)
     const message = cut(`${error.message}. ${error.remedy}`)
     codecs.writeFailurePush(writer.begin(codecs.Api.Failure, 0, 0), { code: error.code, message })
+    this.writeReason(writer.body, error)
     writer.end()
     this.put(writer.view())
   }

@@ -211,9 +211,9 @@ function retryReporter(invocation: Invocation, timeoutSeconds: number): (error: 
   let sinceMs = 0
   let lastMs = Number.NEGATIVE_INFINITY
   let reportedAtMs = Number.NEGATIVE_INFINITY
-  return ({ message }) => {
+  return ({ message, reason }) => {
     // The client reports quotas by itself, and keeps trying for as long as they take.
-    if (message.includes('above its quota')) return
+    if (reason === 'ABOVE_QUOTA') return
     const nowMs = performance.now()
     if (nowMs - lastMs > retryPauseMs) sinceMs = nowMs
     lastMs = nowMs

@@ -34,6 +34,5 @@ export async function repeatAboveQuota<Result>(
 
 /** Other limits use the same code, and not all of them promise that nothing was stored. */
 function isAboveQuota(error: unknown): boolean {
-  if (!StreamBusError.is(error) || error.name !== 'THROTTLING_QUOTA_EXCEEDED') return false
-  return error.message.includes('above its quota')
+  return StreamBusError.is(error) && error.name === 'THROTTLING_QUOTA_EXCEEDED' && error.reason === 'ABOVE_QUOTA'
 }

@@ -1,0 +1,50 @@
+/**
+ * Reasons tell apart errors that share a code, so that no program has to read a message.
+ * Runs on: every thread, and browsers. Touches: nothing.
+ *
+ * Code that passes an error to another thread or program must pass `reasonFieldsOf` too. The names go over the wire, so
+ * never change one. docs/reference/protocol.md lists those that clients get.
+ */
+import type { StreamBusError } from './streambus-error.js'
+
+export type ErrorReason =
+  /** A quota has refused the request, and nothing of it was carried out. */
+  | 'ABOVE_QUOTA'
+  /** A batch is too large for the broker, whatever the topic allows. */
+  | 'BROKER_LIMIT'
+  /** The stored groups can't be read. The subject is the number of their partition of __consumer_offsets. */
+  | 'GROUPS_DAMAGED'
+  /** Only the broker may create, change or delete this topic. */
+  | 'INTERNAL_TOPIC'
+  /** The broker hasn't created this topic of its own. The subject is its name. */
+  | 'INTERNAL_TOPIC_MISSING'
+  /** The name is too like that of another topic, which is the subject. */
+  | 'NAME_COLLISION'
+  /** The topic exists, but has fewer partitions. Only the client reports it. */
+  | 'NO_SUCH_PARTITION'
+  /** The token of an OpenID provider doesn't fit the broker's oidcIssuers. */
+  | 'PROVIDER_TOKEN_REFUSED'
+  | 'PROVIDER_TOKEN_EXPIRED'
+  /** The broker can't check a provider's token now. The subject says why. */
+  | 'SIGN_IN_POSTPONED'
+  /** The other broker has no handler for a call, whose name is the subject. Only brokers get it. */
+  | 'UNKNOWN_CALL'
+  /** Input seems to be text in the encoding that is the subject. It never leaves its thread. */
+  | 'UNMARKED_ENCODING'
+  | 'USER_DISABLED'
+
+export interface ReasonFields {
+  readonly reason?: ErrorReason
+  /** What the reason is about, if its comment names something. */
+  readonly subject?: string
+}
+
+/** Copies the reason out of an error or a message. Without one, the result has no fields. */
+export function reasonFieldsOf({ reason, subject = '' }: ReasonFields): ReasonFields {
+  return reason ? { reason, subject } : {}
+}
+
+/** Gives an error the reason of `source`, if that has one. */
+export function withReason<Failure extends StreamBusError>(error: Failure, source: ReasonFields): Failure {
+  return Object.assign(error, reasonFieldsOf(source))
+}
