@@ -306,7 +306,7 @@ export class PartitionProducer {
   private tooLarge(batch: ProduceBatch, cause: StreamBusError): StreamBusError {
     const what = `a record of ${batch.builder.sizeBytes} bytes for ${this.topic}-${this.partition} is too large`
     // The cause names the limit, which need not be the topic's.
-    const limit = cause.message.includes('broker') ? 'that limit of the broker' : "the topic's max.message.bytes"
+    const limit = cause.reason === 'BROKER_LIMIT' ? 'that limit of the broker' : "the topic's max.message.bytes"
     const remedy = `Send a smaller record, compress, or raise ${limit}.`
     return new StreamBusError('MESSAGE_TOO_LARGE', `${what}: ${cause.message}`, { cause, remedy })
   }

@@ -12,6 +12,7 @@ import {
   type ProducerIdentity,
 } from '#core/client/partition-producer.js'
 import { BuilderPool, type ProduceBatch } from '#core/client/produce-batch.js'
+import { withReason } from '#core/base/errors/error-reasons.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import {
   Api,
@@ -251,8 +252,9 @@ export class BatchSender {
     if (length + produceOverheadBytes <= maxFrameBytes) return false
     const what = `a batch of ${length} bytes for ${topic}-${partition}`
     const message = `${what}; the broker's maxFrameBytes is ${maxFrameBytes}`
+    const error = withReason(new StreamBusError('MESSAGE_TOO_LARGE', message), { reason: 'BROKER_LIMIT' })
     producer.sent(batch)
-    producer.refused(batch, new StreamBusError('MESSAGE_TOO_LARGE', message), nowMs, 0)
+    producer.refused(batch, error, nowMs, 0)
     return true
   }
 

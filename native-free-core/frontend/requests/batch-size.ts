@@ -11,6 +11,7 @@ import {
 import type { BrokerConfig, BrokerConfigKey } from '#core/base/config/broker-config.js'
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import { effectiveTopicConfig, isMigrating } from '#core/base/config/topic-config.js'
+import { withReason } from '#core/base/errors/error-reasons.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { MetadataCommand } from '#core/cluster/metadata/metadata-command.js'
 import type { MetadataImage, TopicImage } from '#core/cluster/metadata/metadata-image.js'
@@ -74,7 +75,8 @@ export function batchTooLarge(broker: SizedBroker, topic: TopicImage, where: str
   if (limit.sizeBytes < ownBytes) {
     const what = `the record batch is larger than the broker can store, although the topic's ${setting} is ${ownBytes}`
     const message = `${where}: ${what}. ${limit.explain(ownBytes)}`
-    return new StreamBusError('MESSAGE_TOO_LARGE', message, { remedy: 'Send smaller batches until then.' })
+    const error = new StreamBusError('MESSAGE_TOO_LARGE', message, { remedy: 'Send smaller batches until then.' })
+    return withReason(error, { reason: 'BROKER_LIMIT' })
   }
   const highest = ownBytes === largestBatchBytes ? ', the highest there is' : ''
   const what = 'The record batch is larger than the topic accepts'

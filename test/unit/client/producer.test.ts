@@ -332,6 +332,15 @@ describe('producer', () => {
       expect(refusedCount).to.be.at.most(2)
     })
 
+    it("point to the topic's limit, also if the topic's name has the word broker in it", async () => {
+      broker.addTopic('broker-events')
+      broker.checkBatch = () => {
+        throw new StreamBusError('MESSAGE_TOO_LARGE', 'broker-events partition 0: Its max.message.bytes is 1.')
+      }
+      const { remedy } = await failureOf(client.producer().send({ topic: 'broker-events', value: 'large' }))
+      expect(remedy).to.include("raise the topic's max.message.bytes")
+    })
+
     it('are divided in the middle of others, whatever is lost on the way', async () => {
       broker.addTopic('t')
       limitTo(700)
