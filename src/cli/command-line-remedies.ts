@@ -2,8 +2,10 @@
  * Remedies for command-line users, for errors whose entry in the error table addresses programmers.
  * Runs on: main. Touches: nothing.
  */
+import type { ErrorReason } from '#core/base/errors/error-reasons.js'
 import { type ErrorName, errorTable } from '#core/base/errors/error-table.js'
 import type { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { auditTopicName } from '#core/cluster/metadata/internal-topics.js'
 
 const askForRight = "Ask the broker's operator for that right: see `streambus acl --help`."
 
@@ -22,27 +24,21 @@ const remedies: Partial<Record<ErrorName, string>> = {
   USAGE: 'See --help.',
 }
 
-/** The protocol carries no remedy, so only the message tells these causes apart. */
-const byCause: readonly (readonly [ErrorName, RegExp, string])[] = [
-  ['SASL_AUTHENTICATION_FAILED', /is disabled/, "Ask the broker's operator to enable the user."],
-  [
-    'SASL_AUTHENTICATION_FAILED',
-    /oidcIssuers|token is not accepted: /,
-    "Compare the token's claims with the broker's oidcIssuers; see docs/operating/oidc.md.",
-  ],
-  ['SASL_AUTHENTICATION_FAILED', /the token expired/, 'Get a new token from your provider.'],
-  ['INVALID_TOPIC_EXCEPTION', /(belongs to|reserved for) the broker/, 'Only the broker changes its own topics.'],
-  [
-    'UNKNOWN_TOPIC_OR_PARTITION',
-    /__streambus_audit/,
-    'Brokers keep it when clients must log in, unless auditTopic is off.',
-  ],
-  [
-    'UNKNOWN_TOPIC_OR_PARTITION',
-    /"__(streambus_|consumer_offsets|transaction_state)/,
-    'The broker creates its own topics when it needs them.',
-  ],
-]
+/** The protocol carries no remedy, so the reason chooses among those that one error can have. */
+const byReason: Partial<Record<ErrorReason, string>> = {
+  USER_DISABLED: "Ask the broker's operator to enable the user.",
+  PROVIDER_TOKEN_REFUSED: "Compare the token's claims with the broker's oidcIssuers; see docs/operating/oidc.md.",
+  PROVIDER_TOKEN_EXPIRED: 'Get a new token from your provider.',
+  INTERNAL_TOPIC: 'Only the broker changes its own topics.',
+  INTERNAL_TOPIC_MISSING: 'The broker creates its own topics when it needs them.',
+}
+
+function remedyByReason({ reason, subject }: StreamBusError): string | undefined {
+  if (reason === 'INTERNAL_TOPIC_MISSING' && subject === auditTopicName)
+    return 'Brokers keep it when clients must log in, unless auditTopic is off.'
+  // The broker chooses the reason, so it may be the name of any property.
+  return reason !== undefined && Object.hasOwn(byReason, reason) ? byReason[reason] : undefined
+}
 
 /** The client options that the client's errors mention, and the flags that set them. */
 const flags: readonly (readonly [string, string])[] = [
@@ -57,10 +53,11 @@ const flags: readonly (readonly [string, string])[] = [
  * An error with its own remedy keeps it, with flags in place of the client's options. Commands in it start with
  * `typed`, which is how the user invokes this program.
  */
-export function commandLineRemedyOf({ name, message, remedy }: StreamBusError, typed: string): string {
+export function commandLineRemedyOf(error: StreamBusError, typed: string): string {
+  const { name, remedy } = error
   const text =
     remedy === errorTable[name].remedy
-      ? (byCause.find(([of, cause]) => of === name && cause.test(message))?.[2] ?? remedies[name] ?? remedy)
+      ? (remedyByReason(error) ?? remedies[name] ?? remedy)
       : flags.reduce((changed, [option, flag]) => changed.replace(option, flag), remedy)
   return withTyped(text, typed)
 }

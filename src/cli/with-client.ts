@@ -10,7 +10,7 @@ import { quoted } from './command-line.js'
 import type { Invocation } from './environment.js'
 import { notice } from './output.js'
 import { renewingTarget } from './renewing-target.js'
-import { isReservedTopicName } from '#core/cluster/metadata/internal-topics.js'
+import { isReservedTopicName, missingTopic } from '#core/cluster/metadata/internal-topics.js'
 
 /**
  * Connects, runs `body`, and closes. Reports a lost connection on stderr. `whenRefused` is called if the broker refuses
@@ -99,7 +99,7 @@ export async function withSuggestion<Result>(
 function noTopic(invocation: Invocation, name: string, names: readonly string[]): StreamBusError {
   // For a name that no topic can have, such as a wildcard, this says what is wrong with it.
   checkTopicName(name)
-  if (isReservedTopicName(name)) return new StreamBusError('UNKNOWN_TOPIC_OR_PARTITION', `there is no topic "${name}"`)
+  if (isReservedTopicName(name)) return missingTopic(name, `there is no topic "${name}"`)
   const nearest = nearestOf(name, names)
   const create = `${invocation.typed} topic create ${quoted(name)}`
   return new StreamBusError('UNKNOWN_TOPIC_OR_PARTITION', `there is no topic "${name}"`, {

@@ -3,6 +3,7 @@
  * Runs on: the metadata worker. Touches: the node, the log, main's port.
  */
 import { brokerOfCopy } from '#core/cluster/placement/cluster-image.js'
+import { type ReasonFields, reasonFieldsOf } from '#core/base/errors/error-reasons.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { FromMetadata, ToMetadata } from '#core/cluster/metadata/metadata-control.js'
 import { encodeChanges } from '#core/cluster/metadata/metadata-change.js'
@@ -66,9 +67,12 @@ export class MetadataLoop {
     try {
       this.node.propose(token, command)
     } catch (error) {
-      const { code, message } = StreamBusError.from(error)
-      this.say({ kind: 'result', token, ok: false, code, message })
+      this.refuse(token, StreamBusError.from(error))
     }
+  }
+
+  private refuse(token: number, error: Pick<StreamBusError, 'code' | 'message'> & ReasonFields): void {
+    this.say({ kind: 'result', token, ok: false, code: error.code, message: error.message, ...reasonFieldsOf(error) })
   }
 
   get quietMs(): number | undefined {
@@ -143,7 +147,7 @@ export class MetadataLoop {
   private answer(): void {
     for (const { token, result, version } of this.node.takeResults()) {
       if (result.ok) this.say({ kind: 'result', token, ok: true, value: result.value, version })
-      else this.say({ kind: 'result', token, ok: false, code: result.code, message: result.message })
+      else this.refuse(token, result)
     }
   }
 }

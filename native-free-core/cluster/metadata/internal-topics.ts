@@ -6,6 +6,8 @@
  * a user created with such a name, which releases up to 0.5 allowed, is an ordinary topic: it lacks the `isInternal`
  * flag.
  */
+import { withReason } from '#core/base/errors/error-reasons.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { collisionKeyOf } from './topic-name.js'
 import type { MetadataImage } from './metadata-image.js'
 
@@ -63,6 +65,17 @@ const reservedKeys: ReadonlySet<string> = new Set(internalTopicNames.map(collisi
  */
 export function isReservedTopicName(name: string): boolean {
   return reservedKeys.has(collisionKeyOf(name))
+}
+
+/** The error for a topic that doesn't exist. Users can't create one with a reserved name, so that has a reason. */
+export function missingTopic(name: string, message: string): StreamBusError {
+  const error = new StreamBusError('UNKNOWN_TOPIC_OR_PARTITION', message)
+  return isReservedTopicName(name) ? withReason(error, { reason: 'INTERNAL_TOPIC_MISSING', subject: name }) : error
+}
+
+/** The error for a user who tries to create, change or delete an internal topic. */
+export function internalTopicRefusal(message: string, options: { readonly remedy?: string } = {}): StreamBusError {
+  return withReason(new StreamBusError('INVALID_TOPIC_EXCEPTION', message, options), { reason: 'INTERNAL_TOPIC' })
 }
 
 /** Whether the schema registry was ever written to. */

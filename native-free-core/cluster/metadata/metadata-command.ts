@@ -16,7 +16,7 @@ import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { ArchiveCommand, OfArchivist } from './archive-commands.js'
 import type { TopicArchive } from './archive-image.js'
 import { type BrokerCommand, type JoinBroker, registrationShape, type RenewBroker } from './broker-commands.js'
-import { isReservedTopicName } from './internal-topics.js'
+import { internalTopicRefusal, isReservedTopicName } from './internal-topics.js'
 import { checkRow } from './row-checks.js'
 import { areRowChanges, type ChangeRows } from './row-commands.js'
 import { checkTopicName } from './topic-name.js'
@@ -319,7 +319,7 @@ function checkRegister(command: RegisterBroker | JoinBroker | RenewBroker): void
 
 function refuseReservedName(name: string): void {
   if (!isReservedTopicName(name)) return
-  throw new StreamBusError('INVALID_TOPIC_EXCEPTION', `topic name "${name}" is reserved for the broker`, {
+  throw internalTopicRefusal(`topic name "${name}" is reserved for the broker`, {
     remedy: 'Choose another name. The broker creates its own topics when it needs them.',
   })
 }

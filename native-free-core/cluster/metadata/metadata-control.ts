@@ -2,6 +2,7 @@
  * Control messages between main and the metadata worker: rare, structured, over the worker's own port.
  * Runs on: main and the metadata worker. Touches: types only.
  */
+import type { ReasonFields } from '#core/base/errors/error-reasons.js'
 import type { Uuid } from '#core/base/bytes/uuid.js'
 import type { FromQuorum, ToQuorum } from '../quorum/quorum-control.js'
 import type { QuorumProgress } from '../quorum/quorum-progress.js'
@@ -64,13 +65,13 @@ export type FromMetadata =
       /** The version of the image that shows the change, or of a newer one. */
       readonly version: number
     }
-  | {
+  | ({
       readonly kind: 'result'
       readonly token: number
       readonly ok: false
       readonly code: number
       readonly message: string
-    }
+    } & ReasonFields)
   | { readonly kind: 'quorum'; readonly message: FromQuorum }
   | { readonly kind: 'pong'; readonly token: number }
   | { readonly kind: 'quorumProgress'; readonly progress: QuorumProgress }

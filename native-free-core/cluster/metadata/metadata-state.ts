@@ -12,6 +12,8 @@ import { checkTopicKind } from '#core/base/config/topic-kind.js'
 import { checkTiering } from '#core/base/config/topic-tiering.js'
 import { assert } from '#core/base/errors/assert.js'
 import { type ErrorName, errorTable } from '#core/base/errors/error-table.js'
+import { internalTopicRefusal, missingTopic } from './internal-topics.js'
+import { type ReasonFields, reasonFieldsOf } from '#core/base/errors/error-reasons.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { Uuid } from '#core/base/bytes/uuid.js'
 import {
@@ -48,7 +50,7 @@ export type CommandValue =
 
 export type CommandResult =
   | { readonly ok: true; readonly value: CommandValue }
-  | { readonly ok: false; readonly error: ErrorName; readonly code: number; readonly message: string }
+  | ({ readonly ok: false; readonly error: ErrorName; readonly code: number; readonly message: string } & ReasonFields)
 
 const partitionIdLimit = 2 ** 32
 
@@ -81,7 +83,8 @@ export class MetadataState {
       return { ok: true, value: this.execute(parseCommand(command), index) }
     } catch (error) {
       if (!StreamBusError.is(error) || error.name === 'UNSUPPORTED_VERSION') throw error
-      return { ok: false, error: error.name, code: errorTable[error.name].code, message: error.message }
+      const { name, message } = error
+      return { ok: false, error: name, code: errorTable[name].code, message, ...reasonFieldsOf(error) }
     }
   }
 
@@ -243,13 +246,13 @@ export class MetadataState {
     const topic = topicId === undefined ? this.image.topicByName(name ?? '') : this.image.topicById(topicId)
     if (topic !== undefined && (name === undefined || topic.name === name)) {
       if (topic.isInternal !== true) return topic
-      throw new StreamBusError('INVALID_TOPIC_EXCEPTION', `${type}: topic ${topic.name} belongs to the broker`)
+      throw internalTopicRefusal(`${type}: topic ${topic.name} belongs to the broker`)
     }
     if (topicId !== undefined) {
       const called = name === undefined ? '' : ` called ${name}`
       throw new StreamBusError('UNKNOWN_TOPIC_ID', `${type}: there is no topic with the id ${topicId}${called}`)
     }
-    throw new StreamBusError('UNKNOWN_TOPIC_OR_PARTITION', `${type}: there is no topic ${name ?? ''}`)
+    throw missingTopic(name ?? '', `${type}: there is no topic ${name ?? ''}`)
   }
 
   private allocateProducerIds({ brokerId, count }: AllocateProducerIds, index: number): CommandValue {

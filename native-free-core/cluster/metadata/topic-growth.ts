@@ -4,6 +4,7 @@
  */
 import { factorOf, homeOf } from '../placement/partition-load.js'
 import { keyIndexModeOf } from '#core/base/config/topic-config.js'
+import { internalTopicRefusal, missingTopic } from './internal-topics.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { AddPartitions } from './metadata-command.js'
 import type { MetadataImage, TopicImage } from './metadata-image.js'
@@ -18,8 +19,8 @@ interface Growth {
 /** Throws if the topic can't grow to that many partitions. */
 export function growthOf(image: MetadataImage, { name, partitions, assignment }: AddPartitions): Growth {
   const topic = image.topicByName(name)
-  if (topic === undefined) throw new StreamBusError('UNKNOWN_TOPIC_OR_PARTITION', `there is no topic ${name}`)
-  if (topic.isInternal) throw new StreamBusError('INVALID_TOPIC_EXCEPTION', `topic ${name} belongs to the broker`)
+  if (topic === undefined) throw missingTopic(name, `there is no topic ${name}`)
+  if (topic.isInternal) throw internalTopicRefusal(`topic ${name} belongs to the broker`)
   const { kind } = topic.configs
   if (keyIndexModeOf(topic.configs) !== 'none') {
     const what = `with more partitions its ${kind === 'streams' ? 'streams' : 'keys'} could no longer be found`

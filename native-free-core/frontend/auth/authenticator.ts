@@ -4,6 +4,7 @@
  * The tokens file is asked before the users in the metadata. No row applies to a name that the file makes an admin.
  */
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
+import { withReason } from '#core/base/errors/error-reasons.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { RowTables } from '#core/cluster/metadata/row-tables.js'
 import type { UserPassword } from '#core/cluster/metadata/rows.js'
@@ -127,7 +128,7 @@ export class Authenticator {
   whyEnded(principal: Principal): StreamBusError {
     const { ticket, name } = principal
     if (this.refusesAll) return failed(loginsOffText)
-    if (this.isDisabled(name)) return failed(`the user ${name} is disabled`, "Ask the broker's operator to enable it.")
+    if (this.isDisabled(name)) return disabledUser(name)
     if (this.posesAsAdmin(principal)) return failed(`the name ${name} is reserved by the broker's tokens file`)
     if (this.provider?.owns(principal) === true) return this.provider.whyEnded(principal)
     const expiresAtMs = this.successorOf(principal)?.expiresAtMs
@@ -228,6 +229,11 @@ export class Authenticator {
     if (holder !== cached) this.holders.set(text, holder)
     return holder
   }
+}
+
+function disabledUser(name: string): StreamBusError {
+  const error = failed(`the user ${name} is disabled`, "Ask the broker's operator to enable it.")
+  return withReason(error, { reason: 'USER_DISABLED' })
 }
 
 function failed(why: string, remedy?: string): StreamBusError {

@@ -3,6 +3,7 @@
  * Runs on: front-end threads. Touches: nothing.
  */
 import { oidcLimits } from '#core/base/config/oidc-limits.js'
+import { withReason } from '#core/base/errors/error-reasons.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import {
   maxTicketCharacters,
@@ -41,7 +42,8 @@ export function refuseProviderToken(text: string, platform: TicketCrypto): void 
   const claims = platform.textOf(text.split('.')[1] ?? '')
   if (!/"(aud|token_use)":/.test(claims) || claims.includes('"may"')) return
   const why = "the token seems to be from an OpenID provider, but the broker's oidcIssuers is not set"
-  throw new StreamBusError('SASL_AUTHENTICATION_FAILED', why, { remedy: 'See docs/operating/oidc.md.' })
+  const error = new StreamBusError('SASL_AUTHENTICATION_FAILED', why, { remedy: 'See docs/operating/oidc.md.' })
+  throw withReason(error, { reason: 'PROVIDER_TOKEN_REFUSED' })
 }
 
 /** Throws SASL_AUTHENTICATION_FAILED. The caller checks whether the ticket has expired. */

@@ -2,24 +2,28 @@
  * The errors for a provider's tokens. They quote single claims, and never the token.
  * Runs on: front-end threads. Touches: nothing.
  */
+import { withReason } from '#core/base/errors/error-reasons.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 
 const compare = "Compare the token's claims with the broker's oidcIssuers; see docs/operating/oidc.md."
 
 export function refused(why: string, remedy = compare): StreamBusError {
-  return new StreamBusError('SASL_AUTHENTICATION_FAILED', `the token is not accepted: ${why}`, { remedy })
+  const error = new StreamBusError('SASL_AUTHENTICATION_FAILED', `the token is not accepted: ${why}`, { remedy })
+  return withReason(error, { reason: 'PROVIDER_TOKEN_REFUSED' })
 }
 
 export function expired(expiresAtMs: number, cause?: string): StreamBusError {
   const remedy = "Get a new token. If new ones fail too, compare the provider's clock with the broker's."
   const what = `the token expired at ${timeText(expiresAtMs)}`
-  return new StreamBusError('SASL_AUTHENTICATION_FAILED', what, { remedy, cause })
+  const error = new StreamBusError('SASL_AUTHENTICATION_FAILED', what, { remedy, cause })
+  return withReason(error, { reason: 'PROVIDER_TOKEN_EXPIRED' })
 }
 
 /** Clients give up after SASL_AUTHENTICATION_FAILED, and try again after this error. */
 export function postponed(why: string): StreamBusError {
   const remedy = "Try again in a moment. If it lasts, look in the broker's log."
-  return new StreamBusError('NETWORK_EXCEPTION', `signing in isn't possible at present: ${why}`, { remedy })
+  const error = new StreamBusError('NETWORK_EXCEPTION', `signing in isn't possible at present: ${why}`, { remedy })
+  return withReason(error, { reason: 'SIGN_IN_POSTPONED', subject: why })
 }
 
 export function timeText(timeMs: number): string {

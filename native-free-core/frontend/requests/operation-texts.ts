@@ -2,6 +2,7 @@
  * Errors that operations have in common, and texts for them and for the audit.
  * Runs on: front-end threads. Touches: nothing.
  */
+import { missingTopic } from '#core/cluster/metadata/internal-topics.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { PartitionPlace } from '#core/cluster/metadata/metadata-image.js'
 import type { ConfigEntry } from '#core/wire/protocol/codecs.generated.js'
@@ -18,7 +19,7 @@ export function stopping(): StreamBusError {
 }
 
 export function unknownTopic(name: string): StreamBusError {
-  return new StreamBusError('UNKNOWN_TOPIC_OR_PARTITION', `there is no topic "${name.slice(0, 300)}"`)
+  return missingTopic(name, `there is no topic "${name.slice(0, 300)}"`)
 }
 
 export function unknownPartition(partitionId: number): StreamBusError {

@@ -2,6 +2,7 @@
  * What main and a front end in a worker send each other, whatever protocol the front end serves.
  * Runs on: main, front-end workers. Touches: types only.
  */
+import type { ReasonFields } from '#core/base/errors/error-reasons.js'
 import type { Minority, SetLeader } from '#core/cluster/reports/leaders.js'
 import type { BrokerConfig } from '#core/base/config/broker-config.js'
 import type { ErrorName } from '#core/base/errors/error-table.js'
@@ -79,7 +80,7 @@ export type ToFrontEnd =
   | { readonly kind: 'tokens'; readonly tokens: readonly TokenEntry[] }
   | { readonly kind: 'tls'; readonly tls: FrontEndTls }
   | { readonly kind: 'answer'; readonly id: number; readonly value: MainCallResult }
-  | { readonly kind: 'refusal'; readonly id: number; readonly code: number; readonly message: string }
+  | ({ readonly kind: 'refusal'; readonly id: number; readonly code: number; readonly message: string } & ReasonFields)
   | { readonly kind: 'connections'; readonly id: number; readonly search: ConnectionSearch }
   | { readonly kind: 'quotas'; readonly report: QuotaReport }
   | { readonly kind: 'report-traffic' }

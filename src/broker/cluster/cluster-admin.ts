@@ -11,6 +11,7 @@ import { factorOf } from '#core/cluster/placement/partition-load.js'
 import { holdsAnything, homesOf } from '#core/cluster/placement/placement-change.js'
 import { previewRebalance } from '#core/cluster/planner/preview-rebalance.js'
 import { listed } from '#core/cluster/status/partition-counts.js'
+import { missingTopic } from '#core/cluster/metadata/internal-topics.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { TopicImage } from '#core/cluster/metadata/metadata-image.js'
 import type { ManageClusterRequest } from '#core/wire/protocol/codecs.generated.js'
@@ -138,8 +139,7 @@ export class ClusterAdmin implements ClusterManagement {
 
   private topicNamed(name: string): TopicImage {
     const topic = this.options.image().topicByName(name)
-    if (topic === undefined)
-      throw new StreamBusError('UNKNOWN_TOPIC_OR_PARTITION', `there is no topic "${name.slice(0, 249)}"`)
+    if (topic === undefined) throw missingTopic(name, `there is no topic "${name.slice(0, 249)}"`)
     if (isLocalTopic(topic)) throw refusal(`every broker has its own ${name}. Leave it out`)
     return topic
   }

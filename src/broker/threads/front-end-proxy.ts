@@ -5,6 +5,7 @@
  */
 import { setTimeout as delay } from 'node:timers/promises'
 import type { BrokerConfig } from '#core/base/config/broker-config.js'
+import { reasonFieldsOf } from '#core/base/errors/error-reasons.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { QuorumProgress } from '#core/cluster/quorum/quorum-progress.js'
 import { Principal } from '#core/frontend/auth/principal.js'
@@ -241,9 +242,10 @@ export abstract class FrontEndProxy<Listening = unknown> {
     try {
       const value = await this.resultOf(call)
       worker?.post({ kind: 'answer', id, value } satisfies ToFrontEnd)
-    } catch (error) {
-      const { code, message } = StreamBusError.from(error)
-      worker?.post({ kind: 'refusal', id, code, message } satisfies ToFrontEnd)
+    } catch (thrown) {
+      const error = StreamBusError.from(thrown)
+      const { code, message } = error
+      worker?.post({ kind: 'refusal', id, code, message, ...reasonFieldsOf(error) } satisfies ToFrontEnd)
     }
   }
 

@@ -2,6 +2,7 @@
  * The main thread's proxy for the metadata worker: starts it, passes it commands, and keeps the image up to date.
  * Runs on: main. Touches: the worker's port. Never: the disk.
  */
+import { withReason } from '#core/base/errors/error-reasons.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { decodeChanges } from '#core/cluster/metadata/metadata-change.js'
 import type { FromMetadata, MetadataSettings } from '#core/cluster/metadata/metadata-control.js'
@@ -154,7 +155,7 @@ export class MetadataProxy {
     const pending = this.pending.get(message.token)
     this.pending.delete(message.token)
     if (message.ok) pending?.resolve({ value: message.value, version: message.version })
-    else pending?.reject(StreamBusError.fromCode(message.code, message.message))
+    else pending?.reject(withReason(StreamBusError.fromCode(message.code, message.message), message))
   }
 
   private fail(error: StreamBusError): void {

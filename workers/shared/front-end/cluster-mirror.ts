@@ -6,6 +6,7 @@ import type { AuditEntry } from '#core/frontend/auth/audit.js'
 import { randomBytes } from 'node:crypto'
 import { type Uuid, uuidFromRandom } from '#core/base/bytes/uuid.js'
 import type { Leaders, SetLeader } from '#core/cluster/reports/leaders.js'
+import { withReason } from '#core/base/errors/error-reasons.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { TopicAccess } from '#core/frontend/cluster-access.js'
 import type { ClusterView, FrontEndSettings, MainCall, ToFrontEnd } from '#core/frontend/workers/front-end-messages.js'
@@ -88,7 +89,7 @@ export class ClusterMirror<View extends ClusterView = ClusterView> implements To
       const asked = this.asked.get(message.id)
       this.asked.delete(message.id)
       if (message.kind === 'answer') asked?.resolve(message.value)
-      else asked?.reject(StreamBusError.fromCode(message.code, message.message))
+      else asked?.reject(withReason(StreamBusError.fromCode(message.code, message.message), message))
     }
   }
 
