@@ -5,6 +5,7 @@
  */
 import { existsSync } from 'node:fs'
 import { brokerMetaName } from '#core/base/config/broker-meta.js'
+import { withReason } from '#core/base/errors/error-reasons.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
 
@@ -28,9 +29,9 @@ export class CaseCollisionCheck {
     if (twin !== undefined) {
       const what =
         `topic ${name} would share its files with ${twin}, ` + `because the file system of the data folder ignores case`
-      throw new StreamBusError('INVALID_TOPIC_EXCEPTION', what, {
-        remedy: 'Choose a name that differs in more than case.',
-      })
+      const remedy = 'Choose a name that differs in more than case.'
+      const error = new StreamBusError('INVALID_TOPIC_EXCEPTION', what, { remedy })
+      throw withReason(error, { reason: 'NAME_COLLISION', subject: twin })
     }
     this.pending.push(name)
     return create().finally(() => this.pending.splice(this.pending.indexOf(name), 1))

@@ -13,7 +13,7 @@ import { checkTiering } from '#core/base/config/topic-tiering.js'
 import { assert } from '#core/base/errors/assert.js'
 import { type ErrorName, errorTable } from '#core/base/errors/error-table.js'
 import { internalTopicRefusal, missingTopic } from './internal-topics.js'
-import { type ReasonFields, reasonFieldsOf } from '#core/base/errors/error-reasons.js'
+import { type ReasonFields, reasonFieldsOf, withReason } from '#core/base/errors/error-reasons.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { Uuid } from '#core/base/bytes/uuid.js'
 import {
@@ -198,12 +198,9 @@ export class MetadataState {
   private refuseTakenName(name: string): void {
     const taken = this.nameByCollisionKey.get(collisionKeyOf(name))
     if (taken === undefined) return
-    throw new StreamBusError(
-      'TOPIC_ALREADY_EXISTS',
-      taken === name
-        ? `topic ${name} exists`
-        : `topic ${name} collides with ${taken}: "." and "_" count as the same character`,
-    )
+    if (taken === name) throw new StreamBusError('TOPIC_ALREADY_EXISTS', `topic ${name} exists`)
+    const what = `topic ${name} collides with ${taken}: "." and "_" count as the same character`
+    throw withReason(new StreamBusError('TOPIC_ALREADY_EXISTS', what), { reason: 'NAME_COLLISION', subject: taken })
   }
 
   /** Assigns leaders to the brokers round-robin, and each partition's other copies to the brokers that follow. */

@@ -81,18 +81,17 @@ export class TopicAdmin {
       const [topicId, configs] = [cluster.newTopicId(), this.configsOf(caller, request)]
       await apply({ type: 'createTopic', ...placement, name, topicId, partitions, replicationFactor, configs }).catch(
         (error: unknown) => {
-          throw this.withoutHiddenTwin(caller, error)
+          throw this.withoutHiddenTwin(caller, name, error)
         },
       )
       return { topicId, replicationFactor, configs }
     })
   }
 
-  /** The error for a name that is too like another's quotes that one. It may come from another thread, as text. */
-  private withoutHiddenTwin({ principal }: AdmittedCaller, error: unknown): unknown {
-    if (!StreamBusError.is(error)) return error
-    const [, name, twin] = /^topic (\S+) (?:collides|would share its files) with ([\w.-]+)/.exec(error.message) ?? []
-    if (twin === undefined || this.context.authorize(principal, 'describe', 'topic', twin)) return error
+  /** The error for a name that is too like another's quotes that one, which the caller may have no right to know. */
+  private withoutHiddenTwin({ principal }: AdmittedCaller, name: string, error: unknown): unknown {
+    if (!StreamBusError.is(error) || error.reason !== 'NAME_COLLISION') return error
+    if (this.context.authorize(principal, 'describe', 'topic', error.subject!)) return error
     return new StreamBusError(error.name, `the name ${name} is not available`, { remedy: 'Choose another name.' })
   }
 
