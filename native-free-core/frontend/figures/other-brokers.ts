@@ -139,7 +139,7 @@ export class OtherBrokers {
       return isAnswer(answer) ? { answer: answer as Answer } : 'no answer'
     } catch (error) {
       // A broker that is still starting doesn't know the subject either.
-      const isUnknown = StreamBusError.from(error).message.includes(`does not answer "${subject}"`)
+      const isUnknown = StreamBusError.from(error).reason === 'UNKNOWN_CALL'
       if (isUnknown && (clusterPeers.reportOf(brokerId)?.release ?? releaseVersion) !== releaseVersion)
         return 'older release'
       return clusterPeers.isUp(brokerId) ? 'no answer' : 'down'

@@ -28,8 +28,6 @@ export interface ClockExchangeOptions {
 }
 
 const subject = 'clock'
-/** The error text with which releases before 0.11 refuse the request. */
-const unknownSubject = `does not answer "${subject}"`
 const retryMs = 500
 /** The time that brokers get to start before a missing majority is reported as a problem. */
 const quietWaitMs = 60_000
@@ -95,8 +93,8 @@ export class ClockExchange {
       const answer = await this.options.peers.ask(brokerId, subject, {}, compareIntervalMs)
       if (isClockAnswer(answer)) this.comparison.take(brokerId, answer, nowMs)
     } catch (error) {
-      // After any other failure, a later step asks again.
-      if (StreamBusError.from(error).message.includes(unknownSubject)) this.comparison.excuse(brokerId)
+      // Releases before 0.11 don't know the call. After any other failure, a later step asks again.
+      if (StreamBusError.from(error).reason === 'UNKNOWN_CALL') this.comparison.excuse(brokerId)
     }
     this.decide()
   }

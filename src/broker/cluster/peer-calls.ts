@@ -2,6 +2,8 @@
  * One-way messages and calls between the main threads of brokers, as JSON.
  * Runs on: main. Touches: timers.
  */
+import { type ReasonFields, reasonFieldsOf, withReason } from '#core/base/errors/error-reasons.js'
+import { reasonInReleasedWords } from '#core/base/errors/released-words.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { Log } from '../process/log-sink.js'
 
@@ -12,7 +14,12 @@ interface Envelope {
   readonly subject?: string
   readonly id?: number
   readonly message?: unknown
-  readonly error?: Pick<StreamBusError, 'code' | 'message' | 'remedy'>
+  readonly error?: PeerError
+}
+
+interface PeerError extends Pick<StreamBusError, 'code' | 'message' | 'remedy'> {
+  /** Releases up to 0.20 don't send it. */
+  readonly detail?: ReasonFields
 }
 
 interface PendingCall {
@@ -71,17 +78,19 @@ export class PeerCalls {
     if (this.pendingCalls.get(id)?.brokerId !== from) return
     if (error === undefined) return this.take(id).resolve(message)
     const failure = StreamBusError.fromCode(error.code, error.message, error.remedy)
-    this.take(id).reject(failure)
+    this.take(id).reject(withReason(failure, error.detail ?? reasonInReleasedWords(failure)))
   }
 
   private async answer(subject: string, question: unknown, from: number): Promise<Envelope> {
     try {
       const handler = this.handlers.get(subject)
       if (handler !== undefined) return { message: await handler(question, from) }
-      throw new StreamBusError('NETWORK_EXCEPTION', `the other broker does not answer "${subject}" yet`)
-    } catch (error) {
-      const { code, message, remedy } = StreamBusError.from(error)
-      return { error: { code, message, remedy } }
+      const unknown = new StreamBusError('NETWORK_EXCEPTION', `the other broker does not answer "${subject}" yet`)
+      throw withReason(unknown, { reason: 'UNKNOWN_CALL', subject })
+    } catch (thrown) {
+      const error = StreamBusError.from(thrown)
+      const { code, message, remedy } = error
+      return { error: { code, message, remedy, detail: reasonFieldsOf(error) } }
     }
   }
 
