@@ -2,6 +2,7 @@
  * Caches topic metadata for a few seconds, and polls the topics in use because partitions may be added.
  * Runs on: main thread of clients, browsers. Touches: its map, the connection.
  */
+import { withReason } from '#core/base/errors/error-reasons.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import {
   Api,
@@ -146,7 +147,7 @@ export function unknownTopic(name: string): StreamBusError {
 export function unknownPartition(topic: TopicInfo, partition: number): StreamBusError {
   const count = topic.partitions.length
   const message = `topic "${topic.name}" has no partition ${partition}`
-  return new StreamBusError('UNKNOWN_TOPIC_OR_PARTITION', message, {
-    remedy: count === 1 ? 'Its only partition is 0.' : `Its partitions are 0 to ${count - 1}.`,
-  })
+  const remedy = count === 1 ? 'Its only partition is 0.' : `Its partitions are 0 to ${count - 1}.`
+  const error = new StreamBusError('UNKNOWN_TOPIC_OR_PARTITION', message, { remedy })
+  return withReason(error, { reason: 'NO_SUCH_PARTITION' })
 }

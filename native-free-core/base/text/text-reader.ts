@@ -6,6 +6,7 @@
  * Its errors are INVALID_REQUEST, with a message that names `what` was read. They never quote the text.
  */
 import { encodeUtf8, isUtf8, textOfUtf8 } from '../bytes/utf8.js'
+import { withReason } from '../errors/error-reasons.js'
 import { StreamBusError } from '../errors/streambus-error.js'
 import { detectEncoding, isEnoughToDetect } from './text-encoding.js'
 
@@ -80,7 +81,8 @@ export class TextReader {
     const encoding = markBytes === 0 ? (given ?? found) : found
     if (encoding === 'utf-32') throw refusal(`${what} is in UTF-32`)
     if (mayBeBinary && given === undefined && markBytes === 0 && found !== 'utf-8') {
-      throw refusal(`${what} looks like ${found.toUpperCase()}, but has no byte order mark`)
+      const error = refusal(`${what} looks like ${found.toUpperCase()}, but has no byte order mark`)
+      throw withReason(error, { reason: 'UNMARKED_ENCODING', subject: found })
     }
     if (encoding !== 'utf-8') this.convert = converterFrom(encoding, what)
     return markBytes

@@ -81,7 +81,7 @@ export async function produce(
 
 /** Records copied from a topic with more partitions may name partitions that this topic lacks. */
 function explained(error: StreamBusError, { format }: SourceOptions): StreamBusError {
-  if (format !== 'ndjson' || !error.message.includes('has no partition')) return error
+  if (format !== 'ndjson' || error.reason !== 'NO_SUCH_PARTITION') return error
   const remedy = `${error.remedy} Add --ignore-partition to choose partitions by key instead of copying them.`
   return new StreamBusError(error.name, error.message, { remedy, cause: error })
 }

@@ -111,12 +111,11 @@ function utf8Of(text: TextReader, chunk: Buffer, isLast: boolean): Buffer {
     const bytes = isLast ? text.finish(chunk) : text.push(chunk)
     return bufferOf(bytes, 0, bytes.length)
   } catch (cause) {
-    const { message } = StreamBusError.from(cause)
-    const unmarked = /looks like (UTF-16.E)/.exec(message)?.[1]?.toLowerCase()
+    const { message, reason, subject } = StreamBusError.from(cause)
     const remedy =
-      unmarked === undefined
-        ? 'Save it as UTF-8. If it is not text, use --encoding binary or --raw.'
-        : `Add --encoding ${unmarked} to convert it, or --encoding binary to keep its bytes.`
+      reason === 'UNMARKED_ENCODING'
+        ? `Add --encoding ${subject} to convert it, or --encoding binary to keep its bytes.`
+        : 'Save it as UTF-8. If it is not text, use --encoding binary or --raw.'
     throw new StreamBusError('INVALID_RECORD', message, { remedy, cause })
   }
 }
