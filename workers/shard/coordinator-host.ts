@@ -13,7 +13,8 @@
  */
 import { encodeUtf8 } from '#core/base/bytes/utf8.js'
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
-import { damagedGroupsText, deleteDamagedCommand } from '#core/coordinators/common/damaged-groups.js'
+import { damagedStateError, deleteDamagedCommand } from '#core/coordinators/common/damaged-groups.js'
+import { errorBytesOf } from '#core/threads/mailbox/error-bytes.js'
 import type { Machine, MachineEvent, MachineReply, MachineRequest } from '#core/coordinators/common/machine.js'
 import type { ErrorName } from '#core/base/errors/error-table.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
@@ -261,7 +262,8 @@ export class CoordinatorHost implements Completion {
    */
   private refuseAll(error: unknown): void {
     if (!StreamBusError.is(error)) throw error
-    const what = damagedGroupsText(this.partition.identity, error.message)
+    const refusal = damagedStateError(this.partition.identity, error.message)
+    const what = refusal.message
     const command = deleteDamagedCommand(this.partition.identity)
     const loss =
       this.partition.identity.topicName === '__transaction_state'
@@ -270,7 +272,7 @@ export class CoordinatorHost implements Completion {
     const remedy = `${error.remedy} Or accept that ${loss}: ${command}`
     this.options.log('error', `${what}. ${remedy}`)
     this.unlead('COORDINATOR_NOT_AVAILABLE', what)
-    this.refusal = unavailable(what)
+    this.refusal = refusal
     this.damagedStart = this.partition.logStartOffset
   }
 
@@ -404,6 +406,6 @@ function unavailable(message: string): StreamBusError {
   return new StreamBusError('COORDINATOR_NOT_AVAILABLE', message)
 }
 
-function refuse({ port, requestId }: ReplyAddress, { code, message }: StreamBusError): void {
-  port.coordinated(requestId, code, encodeUtf8(message))
+function refuse({ port, requestId }: ReplyAddress, error: StreamBusError): void {
+  port.coordinated(requestId, error.code, errorBytesOf(error))
 }

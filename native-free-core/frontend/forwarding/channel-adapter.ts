@@ -20,7 +20,7 @@ import { streamProxyOf } from '../streams/stream-proxy.js'
 import type { Channel } from './channel.js'
 import { fetchIn } from './fetch-message.js'
 import { groupChangedMessage, partsOf } from './group-messages.js'
-import { answerOf, malformed, type Message, MessageType, type OnAnswer, produceAnswer } from './message.js'
+import { answerOf, errorAnswer, malformed, type Message, MessageType, type OnAnswer, produceAnswer } from './message.js'
 import { queryLocalShard } from './forwarded-queries.js'
 import { queryLocalKeys } from './routed-keys.js'
 import { Grant } from '#core/coordinators/common/grant.js'
@@ -44,10 +44,7 @@ const maxResumed = 2
 export function relayAnswer(coordinated: Promise<Uint8Array>, onAnswer: OnAnswer): void {
   coordinated.then(
     (body) => onAnswer(answerOf(0, -1, -1, body)),
-    (error: unknown) => {
-      const { code, message } = StreamBusError.from(error)
-      onAnswer(answerOf(code, -1, -1, encodeUtf8(message)))
-    },
+    (error: unknown) => onAnswer(errorAnswer(StreamBusError.from(error))),
   )
 }
 

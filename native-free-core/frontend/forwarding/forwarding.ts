@@ -19,7 +19,7 @@ import { ChannelAdapter, relayAnswer } from './channel-adapter.js'
 import { Channel } from './channel.js'
 import { Dispatcher, type RoutedRequest } from './dispatcher.js'
 import { coordinateMessage, partsOf } from './group-messages.js'
-import { answerOf, type Message, messageOf, MessageType, type OnAnswer, viewOf } from './message.js'
+import { errorInAnswer, answerOf, type Message, messageOf, MessageType, type OnAnswer, viewOf } from './message.js'
 import { queryLocalShard, requirementOf } from './forwarded-queries.js'
 import { RoutedFetch } from './routed-fetch.js'
 import { routeKeyQuery } from './routed-keys.js'
@@ -119,12 +119,13 @@ export class Forwarding implements Forwarder {
     const { caller, partitionId, api } = request
     const message = coordinateMessage(request)
     const kind = { sender: coordinatorSenderOf(caller), need: 'leader', isRead: false } as const
-    const { subject: code, bytes } = await this.call(message, kind, (onAnswer) => {
+    const answer = await this.call(message, kind, (onAnswer) => {
       relayAnswer(this.services.groups.sendHere(caller, partitionId, api, partsOf(message).body), onAnswer)
       this.services.context.router.flushShards()
     })
+    const { subject: code, bytes } = answer
     if (code === 0) return bytes
-    if (bytes.length > 0) throw StreamBusError.fromCode(code, decodeUtf8(bytes, 0, bytes.length))
+    if (bytes.length > 0) throw errorInAnswer(answer)
     if (code !== errorTable.NOT_LEADER_OR_FOLLOWER.code) throw this.services.errorOf(code, partitionId)
     throw new StreamBusError('NOT_COORDINATOR', "the group's coordinator has changed, or can't be reached")
   }

@@ -8,7 +8,11 @@
  *  +------------+----------+--------+-------------+-----------+------------+- - - - - - - - - - - - - - - - -+
  */
 import { copyBytes } from '#core/base/bytes/copy-bytes.js'
+import { decodeUtf8, encodeUtf8 } from '#core/base/bytes/utf8.js'
+import { withReason } from '#core/base/errors/error-reasons.js'
+import { reasonInReleasedWords } from '#core/base/errors/released-words.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { asDamagedGroups, damagedGroupsOf } from '#core/coordinators/common/damaged-groups.js'
 import type { ProduceOutcome } from '../shards/produce-target.js'
 
 export const MessageType = {
@@ -27,7 +31,7 @@ export const MessageType = {
   cancel: 7,
   /** `bytes` is a request from streams/stream-messages.ts. The answer is the reply, or the error's message. */
   stream: 20,
-  /** See group-messages.ts. Answer: the response's body, or the error's message. */
+  /** See group-messages.ts. Answer: the response's body, or see `errorAnswer`. */
   coordinate: 8,
   groupChanged: 9,
   /** `bytes` is a KeyQuery. The answer is a KeyAnswer, or the error's message. It can be cancelled like a fetch. */
@@ -56,6 +60,22 @@ export function messageOf(type: number, subject = 0, first = -1, second = -1, by
 
 export function answerOf(code: number, first = -1, second = -1, bytes = noBytes): Message {
   return messageOf(MessageType.answer, code, first, second, bytes)
+}
+
+/** `first` in an answer with an error's message. Releases up to 0.20 always send `unknown`. */
+const AnswerReason = { unknown: -1, none: 0, groupsDamaged: 1 } as const
+
+/** Its bytes are the error's message. With `groupsDamaged`, `second` is the number of the damaged partition. */
+export function errorAnswer(error: StreamBusError): Message {
+  const damaged = damagedGroupsOf(error)
+  const reason = damaged === undefined ? AnswerReason.none : AnswerReason.groupsDamaged
+  return answerOf(error.code, reason, damaged?.partition, encodeUtf8(error.message))
+}
+
+export function errorInAnswer({ subject: code, first, second, bytes }: Message): StreamBusError {
+  const error = StreamBusError.fromCode(code, decodeUtf8(bytes, 0, bytes.length))
+  if (first === AnswerReason.unknown) return withReason(error, reasonInReleasedWords(error))
+  return first === AnswerReason.groupsDamaged ? asDamagedGroups(error, second) : error
 }
 
 /** It has the base offset and the log start offset. After a refusal, its bytes are the bad records' indexes, as u32. */

@@ -2,8 +2,8 @@
  * Receives the answer of a state machine on a shard, in parts if it is long.
  * Runs on: front-end threads. Touches: the rings through a proxy.
  */
-import { decodeUtf8 } from '#core/base/bytes/utf8.js'
-import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import type { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { errorFromBytes } from '#core/threads/mailbox/error-bytes.js'
 import {
   CoordinateReply,
   errorCodeAt,
@@ -52,7 +52,7 @@ function take({ view, bytes, bodyPosition: at }: RingConsumer, asked: Asked, beg
   const answerId = view.getUint32(at + CoordinateReply.answerIdAt, true)
   if (answerId !== 0) takeRest(asked, answer, answerId)
   else if (answer.code === 0) asked.resolve(answer.bytes)
-  else asked.reject(StreamBusError.fromCode(answer.code, decodeUtf8(answer.bytes, 0, answer.bytes.length)))
+  else asked.reject(errorFromBytes(answer.code, answer.bytes))
 }
 
 function takeRest(asked: Asked, answer: BegunAnswer, answerId: number): void {

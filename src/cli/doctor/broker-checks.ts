@@ -4,7 +4,7 @@
  */
 import type { ClusterDocument } from '#core/cluster/status/cluster-document.js'
 import type { BrokerConfig } from '#core/base/config/broker-config.js'
-import { damagedPartitionOf, deleteDamagedCommand } from '#core/coordinators/common/damaged-groups.js'
+import { damagedGroupsOf, deleteDamagedCommand } from '#core/coordinators/common/damaged-groups.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { releaseVersion } from '#core/version.js'
 import { type Client, connect, type ConnectOptions, type TransactionList } from '#src/client/index.js'
@@ -143,7 +143,7 @@ export function groupsCheck(answer: Answer, server: string): Finding | undefined
   if (answer.groups === 0) return undefined
   if (typeof answer.groups === 'number') return ok('groups', `${countOf(answer.groups, 'group')} loaded`)
   const message = printable(answer.groups.message)
-  const damaged = damagedPartitionOf(message)
+  const damaged = damagedGroupsOf(answer.groups)
   if (damaged === undefined) return warn('groups', `not checked: ${message}`, answer.groups.remedy)
   const remedy = [
     'Restore the files from a backup and restart the broker. If a newer release wrote them, run that release.',
