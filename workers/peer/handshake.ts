@@ -12,8 +12,10 @@
 import { createHash, createHmac, randomBytes, timingSafeEqual } from 'node:crypto'
 import type { TLSSocket } from 'node:tls'
 import { peerLimits } from '#core/base/config/peer-limits.js'
-import type { PeerIdentity } from '#core/threads/mailbox/peer-messages.js'
+import { wrongSecretWords } from '#core/base/errors/released-words.js'
+import type { PeerIdentity, Refusal, RefusalCause } from '#core/threads/mailbox/peer-messages.js'
 import type { Connection, Prover } from './connection.js'
+import { isRefusal } from './refusal-frames.js'
 import { jsonBytes, Kind, lanes, noBytes, objectIn, peerProtocol, tunnelLane } from './wire.js'
 
 export interface Introduction extends PeerIdentity {
@@ -29,18 +31,16 @@ export interface HandshakeHost {
   /** A dialler proves the first. A listener accepts any, and answers with the one that matched. */
   readonly secrets: readonly string[]
   readonly self: Introduction
-  /** Resolves with the reason for a refusal, or with undefined to admit the broker. */
-  check(other: Introduction): Promise<string | undefined>
-  refuse(connection: Connection, other: Introduction | undefined, reason: string): void
-  wasRefused(connection: Connection, other: Introduction | undefined, reason: Buffer): void
+  /** Resolves with a refusal, or with undefined to admit the broker. */
+  check(other: Introduction): Promise<Refusal | undefined>
+  refuse(connection: Connection, other: Introduction | undefined, refusal: Refusal): void
+  wasRefused(connection: Connection, other: Introduction | undefined, kind: number, body: Buffer): void
 }
 
 /** `other` is this broker itself if it dialled its own address. */
 export type OnAdmitted = (other: Introduction, lane: number) => void
 
 export const macBytes = 32
-/** A refused broker recognises the reason by these words, so every release must keep them. */
-export const wrongSecret = 'clusterSecret differs'
 
 export function introductionIn(body: Buffer): Introduction | undefined {
   const { brokerId, processId, revision, identity, canRelay } = objectIn(body)
@@ -77,7 +77,8 @@ export class Handshake {
   /** The dialler calls this once it is connected. */
   greet(lane: number): void {
     const { brokerId } = this.host.self
-    const body = jsonBytes({ ...peerProtocol, brokerId, lane, challenge: randomBytes(32).toString('hex') })
+    const challenge = randomBytes(32).toString('hex')
+    const body = jsonBytes({ ...peerProtocol, brokerId, lane, challenge, readsCauses: true })
     this.lane = lane
     this.note(body)
     this.connection.send(Kind.greeting, body)
@@ -85,7 +86,7 @@ export class Handshake {
 
   private receive(kind: number, body: Buffer): void {
     const mayRefuse = this.connection.isDialled || this.other !== undefined
-    if (kind === Kind.refusal && mayRefuse) return this.host.wasRefused(this.connection, this.other, body)
+    if (isRefusal(kind) && mayRefuse) return this.host.wasRefused(this.connection, this.other, kind, body)
     if (kind !== this.expected) return this.connection.close('MALFORMED')
     if (kind === Kind.greeting) return this.onGreeting(body)
     if (kind === Kind.proof) return this.onProof(body)
@@ -94,12 +95,14 @@ export class Handshake {
   }
 
   private onGreeting(body: Buffer): void {
-    const { oldest, newest, lane } = objectIn(body)
+    const { oldest, newest, lane, readsCauses } = objectIn(body)
+    this.connection.readsCauses = readsCauses === true
     if (!isCount(oldest) || !isCount(newest)) return this.connection.close('MALFORMED')
     if (oldest > peerProtocol.newest || newest < peerProtocol.oldest) {
       return this.refuse(
         `broker ${this.host.self.brokerId} speaks versions ${peerProtocol.oldest} to ${peerProtocol.newest} of the ` +
           `protocol between brokers, the other one ${oldest} to ${newest}. Upgrade one release at a time`,
+        'other',
       )
     }
     const isTunnel = lane === tunnelLane && this.connection.via === undefined
@@ -124,7 +127,8 @@ export class Handshake {
     const accepted = connection.isDialled ? [this.secret] : host.secrets
     const secret = accepted.find((one) => timingSafeEqual(body.subarray(0, macBytes), macOf(one, text)))
     if (secret === undefined) {
-      return this.refuse(`${wrongSecret}. Give all brokers the same one, and let no proxy end TLS between them`)
+      const remedy = 'Give all brokers the same one, and let no proxy end TLS between them'
+      return this.refuse(`${wrongSecretWords}. ${remedy}`, 'wrong secret')
     }
     this.secret = secret
     this.other = introductionIn(body.subarray(macBytes))
@@ -133,7 +137,7 @@ export class Handshake {
     connection.prover = this.prover()
     this.expected = Kind.welcome
     void host.check(this.other).then((refusal) => {
-      if (refusal !== undefined) return this.refuse(refusal)
+      if (refusal !== undefined) return this.refuse(refusal.text, refusal.cause)
       if (connection.send(Kind.welcome, noBytes)) this.countWelcome()
     })
   }
@@ -145,8 +149,8 @@ export class Handshake {
     this.onAdmitted(this.other!, this.lane)
   }
 
-  private refuse(reason: string): void {
-    this.host.refuse(this.connection, this.other, reason)
+  private refuse(text: string, cause: RefusalCause): void {
+    this.host.refuse(this.connection, this.other, { text, cause })
   }
 
   private note(said: Buffer): void {

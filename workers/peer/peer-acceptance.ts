@@ -3,15 +3,12 @@
  * Runs on: peer worker. Touches: connections that are refused.
  */
 import { randomUUID } from 'node:crypto'
-import type { FromPeerWorker, PeerSettings } from '#core/threads/mailbox/peer-messages.js'
-import { visibleInLine } from '#core/base/text/safe-text.js'
+import type { FromPeerWorker, PeerSettings, Refusal, RefusalCause } from '#core/threads/mailbox/peer-messages.js'
 import type { Connection } from './connection.js'
-import { type HandshakeHost, type Introduction, wrongSecret } from './handshake.js'
+import type { HandshakeHost, Introduction } from './handshake.js'
 import type { Peer } from './peer.js'
+import { refusalIn, sendRefusal } from './refusal-frames.js'
 import { Warnings } from './warnings.js'
-import { Kind } from './wire.js'
-
-const longestReasonBytes = 2000
 
 export class Admission implements HandshakeHost {
   secrets: readonly string[]
@@ -21,7 +18,7 @@ export class Admission implements HandshakeHost {
   private readonly strangerWarnings: Warnings
   private readonly peers: ReadonlyMap<number, Peer>
   private readonly say: (message: FromPeerWorker) => void
-  private readonly questions = new Map<number, (refusal: string | undefined) => void>()
+  private readonly questions = new Map<number, (refusal: Refusal | undefined) => void>()
   private nextId = 0
 
   constructor(settings: PeerSettings, peers: ReadonlyMap<number, Peer>, say: (message: FromPeerWorker) => void) {
@@ -39,41 +36,41 @@ export class Admission implements HandshakeHost {
     this.self = { ...this.self, identity, revision: this.self.revision + 1 }
   }
 
-  async check(other: Introduction): Promise<string | undefined> {
+  async check(other: Introduction): Promise<Refusal | undefined> {
     if (other.processId === this.self.processId) return undefined
     return this.conflictOf(other) ?? (await this.askMain(other)) ?? this.conflictOf(other)
   }
 
   /** If two processes have the same broker id, the first keeps it for as long as it responds. */
-  conflictOf({ brokerId, processId }: Introduction): string | undefined {
+  conflictOf({ brokerId, processId }: Introduction): Refusal | undefined {
     const known = this.peers.get(brokerId)
     const isTaken = brokerId === this.self.brokerId || (known?.isUp && known.introduction.processId !== processId)
-    return isTaken
-      ? `two running brokers have brokerId ${brokerId}. Stop one, or give it a new id and an empty data folder`
-      : undefined
+    if (!isTaken) return undefined
+    const text = `two running brokers have brokerId ${brokerId}. Stop one, or give it a new id and an empty data folder`
+    return { text, cause: 'other' }
   }
 
-  takeVerdict(id: number, refusal: string | undefined): void {
+  takeVerdict(id: number, refusal: Refusal | undefined): void {
     this.questions.get(id)?.(refusal)
     this.questions.delete(id)
   }
 
-  refuse(connection: Connection, other: Introduction | undefined, reason: string): void {
+  refuse(connection: Connection, other: Introduction | undefined, refusal: Refusal): void {
     const warnings = other === undefined ? this.strangerWarnings : this.warnings
-    warnings.warn(`refused ${nameOf(connection, other)}: ${reason}`)
-    connection.send(Kind.refusal, Buffer.from(reason).subarray(0, longestReasonBytes))
-    connection.finish(closeCodeOf(reason))
+    warnings.warn(`refused ${nameOf(connection, other)}: ${refusal.text}`)
+    sendRefusal(connection, refusal)
+    connection.finish(closeCodeOf(refusal.cause))
   }
 
-  wasRefused(connection: Connection, other: Introduction | undefined, body: Buffer): void {
-    const reason = visibleInLine(body.toString('utf8', 0, longestReasonBytes))
+  wasRefused(connection: Connection, other: Introduction | undefined, kind: number, body: Buffer): void {
+    const { text: reason, cause } = refusalIn(kind, body, this.self.brokerId)
     const who = { brokerId: other?.brokerId ?? -1, identity: other?.identity, isAuthenticated: other !== undefined }
     this.warnings.warn(`${nameOf(connection, other)} refuses this broker: ${reason}`)
-    this.say({ kind: 'refused', refusal: { ...who, address: connection.address, reason } })
-    connection.close(closeCodeOf(reason))
+    this.say({ kind: 'refused', refusal: { ...who, address: connection.address, reason, cause } })
+    connection.close(closeCodeOf(cause))
   }
 
-  private askMain({ brokerId, identity }: Introduction): Promise<string | undefined> {
+  private askMain({ brokerId, identity }: Introduction): Promise<Refusal | undefined> {
     const id = this.nextId++
     return new Promise((resolve) => {
       this.questions.set(id, resolve)
@@ -82,8 +79,8 @@ export class Admission implements HandshakeHost {
   }
 }
 
-function closeCodeOf(reason: string): string {
-  return reason.startsWith(wrongSecret) ? 'SECRET' : 'REFUSAL'
+function closeCodeOf(cause: RefusalCause): string {
+  return cause === 'wrong secret' ? 'SECRET' : 'REFUSAL'
 }
 
 function nameOf({ address, via }: Connection, other: Introduction | undefined): string {

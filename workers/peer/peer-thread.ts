@@ -20,6 +20,7 @@ import { Dialler, type DiallerHost } from './dialler.js'
 import { FaultyLinks } from './faulty-links.js'
 import { Handshake, type Introduction, introductionIn } from './handshake.js'
 import { Peer, type PeerHost } from './peer.js'
+import { isRefusal } from './refusal-frames.js'
 import { tickMs } from './route.js'
 import { SecretRotation } from './secret-rotation.js'
 import { ShardRelay } from './shard-relay.js'
@@ -176,8 +177,8 @@ export class PeerThread implements DiallerHost, PeerHost {
     } else if (kind === Kind.identity) {
       const { revision = 0, identity } = introductionIn(body) ?? {}
       if (revision > peer.introduction.revision) void this.readmit(peer, { ...peer.introduction, revision, identity })
-    } else if (kind === Kind.refusal) {
-      this.admission.wasRefused(connection, peer.introduction, body)
+    } else if (isRefusal(kind)) {
+      this.admission.wasRefused(connection, peer.introduction, kind, body)
       peer.close('REFUSAL')
     } else if (kind === Kind.proofs) {
       this.rotation.takeProofs(peer, connection, body)

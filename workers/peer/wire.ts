@@ -50,6 +50,8 @@ export const Kind = {
   stalled: 20,
   /** One proof for each of the sender's secrets. See secret-rotation.ts. */
   proofs: 21,
+  /** Replaces `refusal` for brokers whose greeting has `readsCauses`. See refusal-frames.ts. */
+  refusalWithCause: 22,
 } as const
 
 /** Each lane has its own connection, so that no kind of traffic queues behind another. */

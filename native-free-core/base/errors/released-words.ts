@@ -31,3 +31,19 @@ export function reasonInReleasedWords({ name, message }: StreamBusError): Reason
   }
   return {}
 }
+
+/** A refusal of a broker with another secret begins with these words. */
+export const wrongSecretWords = 'clusterSecret differs'
+
+/** A refusal that makes a broker stop begins with these words. */
+export function banWords(brokerId: number): string {
+  return `broker ${brokerId} can't take part in the cluster: `
+}
+
+export function isWrongSecret(refusal: string): boolean {
+  return refusal.startsWith(wrongSecretWords)
+}
+
+export function isBan(refusal: string, brokerId: number): boolean {
+  return refusal.startsWith(banWords(brokerId))
+}

@@ -3,6 +3,7 @@
  * votes neither on metadata nor in any set.
  * Runs on: main. Touches: nothing.
  */
+import { banWords } from '#core/base/errors/released-words.js'
 import { copyIdOf } from '../placement/cluster-image.js'
 import { type Registration, registrationShape, whyIdIsTaken } from '../metadata/broker-commands.js'
 import type { MetadataImage } from '../metadata/metadata-image.js'
@@ -33,18 +34,9 @@ export function readIdentity(value: unknown): Identity | undefined {
   return isWhole ? (value as Identity) : undefined
 }
 
-/** A broker stops when it is refused with this prefix, so every release must keep the wording. */
-function banOf(brokerId: number): string {
-  return `broker ${brokerId} can't take part in the cluster: `
-}
-
-export function isBan(reason: string, brokerId: number): boolean {
-  return reason.startsWith(banOf(brokerId))
-}
-
 /** Returns the reason and the remedy, or undefined if the broker is admitted. */
 export function refusalOf(peer: Identity, { own, image, voters }: AdmissionContext): string | undefined {
-  if (peer.raftId !== 0 && own.raftId !== 0 && peer.clusterId !== own.clusterId) {
+  if (isOfOtherCluster(peer, own)) {
     return (
       `broker ${peer.brokerId} belongs to cluster ${peer.clusterId}, and broker ${own.brokerId} to cluster ` +
       `${own.clusterId}. Check clusterPeers and dataFolder of both`
@@ -52,8 +44,17 @@ export function refusalOf(peer: Identity, { own, image, voters }: AdmissionConte
   }
   if (image === undefined) return undefined
   const ban = whyBanned(peer, image, voters)
-  if (ban !== undefined) return banOf(peer.brokerId) + ban
+  if (ban !== undefined) return banWords(peer.brokerId) + ban
   return peer.state === 'empty' ? whyIdIsTaken(image.brokerById(peer.brokerId), peer) : undefined
+}
+
+/** Whether the refused broker must stop. One of another cluster goes on, because the fault may be this broker's. */
+export function isBanned(peer: Identity, { own, image, voters }: AdmissionContext): boolean {
+  return !isOfOtherCluster(peer, own) && image !== undefined && whyBanned(peer, image, voters) !== undefined
+}
+
+function isOfOtherCluster(peer: Identity, own: Identity): boolean {
+  return peer.raftId !== 0 && own.raftId !== 0 && peer.clusterId !== own.clusterId
 }
 
 function whyBanned(peer: Identity, image: MetadataImage, voters: readonly number[]): string | undefined {

@@ -28,10 +28,20 @@ export interface PeerIdentity {
   readonly identity: unknown
 }
 
+/** A broker that gets a `ban` from an authenticated one stops. */
+export type RefusalCause = 'wrong secret' | 'ban' | 'other'
+
+export interface Refusal {
+  /** What is wrong, and what to do. */
+  readonly text: string
+  readonly cause: RefusalCause
+}
+
 /** Another broker won't talk to this one. */
 export interface PeerRefusal extends PeerIdentity {
   readonly address: string
   readonly reason: string
+  readonly cause: RefusalCause
   /** If false, anybody may have sent the refusal: `brokerId` is -1 and there is no identity. */
   readonly isAuthenticated: boolean
 }
@@ -66,7 +76,7 @@ export interface MetadataPacket {
 export type ToPeerWorker =
   | { readonly kind: 'dial'; readonly addresses: readonly string[]; readonly registered: readonly RegisteredBroker[] }
   | { readonly kind: 'identity'; readonly identity: unknown }
-  | { readonly kind: 'verdict'; readonly id: number; readonly refusal: string | undefined }
+  | { readonly kind: 'verdict'; readonly id: number; readonly refusal: Refusal | undefined }
   | { readonly kind: 'readmit' }
   | { readonly kind: 'tls'; readonly tls: PeerTls }
   | { readonly kind: 'secrets'; readonly secrets: readonly string[] }

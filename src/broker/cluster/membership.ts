@@ -11,7 +11,7 @@ import type { BrokerConfig } from '#core/base/config/broker-config.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { PeerIdentity, PeerRefusal } from '#core/threads/mailbox/peer-messages.js'
 import { knownFeatureLevel, registrationOf } from '#core/cluster/metadata/broker-commands.js'
-import { type Identity, isBan, readIdentity, refusalOf } from '#core/cluster/quorum/join-policy.js'
+import { type Identity, isBanned, readIdentity, refusalOf } from '#core/cluster/quorum/join-policy.js'
 import { hasQuorumWithout, partitionsThatNeed } from '#core/cluster/quorum/disk-replacement.js'
 import { foundingStep } from '#core/cluster/quorum/founding.js'
 import { releaseVersion } from '#core/version.js'
@@ -19,7 +19,7 @@ import type { Log } from '../process/log-sink.js'
 import type { MetadataProxy } from '../threads/metadata-proxy.js'
 import type { StartWorker } from '../test-hooks.js'
 import { presumedPeerAddress } from './cluster-config.js'
-import { PeerProxy } from './peer-proxy.js'
+import { PeerProxy, type Verdict } from './peer-proxy.js'
 import type { QuorumProxy } from './quorum-proxy.js'
 
 export interface MembershipOptions {
@@ -91,7 +91,7 @@ export class Membership {
     if (config.clusterPeers.includes(registered)) this.peerAddress = registered
     const { identity } = this
     const ban = this.checkAdmission({ brokerId: config.brokerId, identity })
-    if (ban !== undefined) throw banned(ban)
+    if (ban !== undefined) throw banned(typeof ban === 'string' ? ban : ban.text)
     this.peers = await PeerProxy.start({
       config,
       log,
@@ -224,15 +224,17 @@ export class Membership {
     return readIdentity(this.peers!.identityOf(brokerId))
   }
 
-  private checkAdmission({ brokerId, identity }: PeerIdentity): string | undefined {
+  private checkAdmission({ brokerId, identity }: PeerIdentity): Verdict {
     const peer = readIdentity(identity)
     if (peer?.brokerId !== brokerId) return `release ${releaseVersion} can't read the hello of broker ${brokerId}`
     const { voters } = this.quorum.status
-    return refusalOf(peer, { own: this.identity, image: this.options.metadata()?.image, voters })
+    const context = { own: this.identity, image: this.options.metadata()?.image, voters }
+    const text = refusalOf(peer, context)
+    return text !== undefined && isBanned(peer, context) ? { text, cause: 'ban' } : text
   }
 
-  private wasRefused({ address, reason, isAuthenticated }: PeerRefusal): void {
-    if (isAuthenticated && isBan(reason, this.options.config.brokerId)) this.options.onFatal(banned(reason))
+  private wasRefused({ address, reason, cause, isAuthenticated }: PeerRefusal): void {
+    if (isAuthenticated && cause === 'ban') this.options.onFatal(banned(reason))
     else this.refusal = { text: `refused by ${address}: ${reason}`, atMs: performance.now() }
   }
 

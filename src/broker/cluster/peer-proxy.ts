@@ -13,6 +13,7 @@ import type {
   FromPeerWorker,
   PeerIdentity,
   PeerRefusal,
+  Refusal,
   PeerSettings,
   PeerTls,
   RegisteredBroker,
@@ -27,6 +28,9 @@ import { workerExecArgv } from '../threads/worker-exec-argv.js'
 import { LinkTable } from './link-table.js'
 import { PeerCalls, type PeerHandler } from './peer-calls.js'
 
+/** Undefined admits a broker. A text alone refuses it with the cause `other`. */
+export type Verdict = Refusal | string | undefined
+
 export interface PeerProxyOptions {
   readonly config: BrokerConfig
   readonly log: Log
@@ -37,7 +41,7 @@ export interface PeerProxyOptions {
    * Returns a reason to refuse the peer, or undefined. Called for each connection, and when a broker's identity
    * changes.
    */
-  admit(peer: PeerIdentity): string | undefined | Promise<string | undefined>
+  admit(peer: PeerIdentity): Verdict | Promise<Verdict>
   /** Called for each refused attempt, which has already been logged. */
   onRefused?(refusal: PeerRefusal): void
   /** Called when the result of `brokerAt` changes. */
@@ -282,9 +286,11 @@ export class PeerProxy implements Peers, PeerChannels {
 
   private async checkAdmission(id: number, peer: PeerIdentity): Promise<void> {
     try {
-      this.post({ kind: 'verdict', id, refusal: await this.options.admit(peer) })
+      const verdict = await this.options.admit(peer)
+      const refusal = typeof verdict === 'string' ? ({ text: verdict, cause: 'other' } as const) : verdict
+      this.post({ kind: 'verdict', id, refusal })
     } catch (error) {
-      this.post({ kind: 'verdict', id, refusal: StreamBusError.from(error).message })
+      this.post({ kind: 'verdict', id, refusal: { text: StreamBusError.from(error).message, cause: 'other' } })
     }
   }
 

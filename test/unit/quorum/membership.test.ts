@@ -7,7 +7,8 @@ import { copyIdOf } from '#core/cluster/placement/cluster-image.js'
 import { encodeCommand, type MetadataCommand } from '#core/cluster/metadata/metadata-command.js'
 import { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
 import { MetadataState } from '#core/cluster/metadata/metadata-state.js'
-import { type Identity, isBan, readIdentity, refusalOf } from '#core/cluster/quorum/join-policy.js'
+import { isBan } from '#core/base/errors/released-words.js'
+import { type Identity, isBanned, readIdentity, refusalOf } from '#core/cluster/quorum/join-policy.js'
 import { survivorSnapshot } from '#core/cluster/quorum/first-snapshot.js'
 import { foundingStep } from '#core/cluster/quorum/founding.js'
 import { empty, founded, member, newTopic } from './brokers.js'
@@ -66,6 +67,14 @@ describe('the brokers of a cluster', () => {
     const reason = judge(member(1, { clusterId: 'd'.repeat(32) }))!
     expect(reason).to.include('d'.repeat(32)).and.include('c'.repeat(32))
     expect(isBan(reason, 1)).to.equal(false)
+  })
+
+  it('make only a banned broker stop', () => {
+    renew(member(1, { generation: 5 }))
+    const context = { own: member(0), image: state.image, voters: [] }
+    const peers = [member(1, { generation: 4 }), member(1, { generation: 4, clusterId: 'd'.repeat(32) }), empty(3)]
+    const stops = peers.map((peer) => isBanned({ ...peer, incarnation: 'later' }, context))
+    expect(stops).to.deep.equal([true, false, false])
   })
 
   it('ban an old copy of a folder, also one from before it joined', () => {
