@@ -3,6 +3,7 @@
  * files.
  * Runs on: main. Touches: nothing itself.
  */
+import { beforeReloadDetails } from '../inspection/redaction.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { Log } from '../process/log-sink.js'
 
@@ -34,7 +35,7 @@ export class ReloadList {
       } catch (error) {
         isWell = false
         const { message, remedy } = StreamBusError.from(error)
-        log.error(`reload: the ${name} can't be read; what was in force stays: ${message}. ${remedy}`)
+        log.error(`reload: the ${name} can't be read; ${beforeReloadDetails.ofAny}: ${message}. ${remedy}`)
       }
     }
     return isWell

@@ -27,9 +27,13 @@ export function jsonWithoutSecrets(document: unknown, known: readonly string[] =
   return JSON.stringify(document, (_key, value) => (typeof value === 'string' ? withoutSecrets(value, known) : value))
 }
 
+/** In a log line, the details of a failed reload follow one of these and a colon. */
+export const beforeReloadDetails = { ofAny: 'what was in force stays', ofSecurity: 'left as they were' } as const
+const reloadDetails = new RegExp(String.raw`(${Object.values(beforeReloadDetails).join('|')}): [\s\S]*`)
+
 /** Removes quoted input, and the details of a failed reload, which may repeat any part of the file. */
 export function withoutQuotations(message: string): string {
-  const line = message.replace(/(what was in force stays|left as they were): [\s\S]*/, `$1: ${hiddenValue}`)
+  const line = message.replace(reloadDetails, `$1: ${hiddenValue}`)
   // The input may contain quotes itself, or be cut off, so its end can't be known.
   return line.replace(/"[\s\S]*/, hiddenValue)
 }

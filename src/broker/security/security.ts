@@ -5,6 +5,7 @@
  */
 import { readFile, stat } from 'node:fs/promises'
 import type { BrokerConfig } from '#core/base/config/broker-config.js'
+import { beforeReloadDetails } from '../inspection/redaction.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { type TokenEntry, TokenTable } from '#core/frontend/auth/token-table.js'
 import { eventLoop } from '../gateway/event-loop.js'
@@ -130,7 +131,7 @@ export class Security {
 
   private logReloadFailure(why: string, what: string, error: unknown): void {
     const { message, remedy } = StreamBusError.from(error)
-    this.log.error(`${why}, but ${what} are left as they were: ${message}. ${remedy}`)
+    this.log.error(`${why}, but ${what} are ${beforeReloadDetails.ofSecurity}: ${message}. ${remedy}`)
   }
 
   private auditReload(operation: string, details: Readonly<Record<string, unknown>>): void {
