@@ -50,7 +50,7 @@ import { recoverDataFolder } from '#workers/shared/recovery.js'
 import { SyncLoop } from '#workers/sync/sync-loop.js'
 import type { MemoryDisk } from './memory-disk.js'
 import type { Random } from './random.js'
-import type { RouterOptions } from '#core/frontend/shards/router.js'
+import type { RouterOptions } from '#core/frontend/router.js'
 
 const defaultRingBytes = 256 * 1024
 /** For some hundred files. The MiB of a real one takes longer to allocate than the rest of such a broker. */

@@ -5,7 +5,7 @@
 import { gzipSync } from 'node:zlib'
 import { errorTable } from '#core/base/errors/error-table.js'
 import type { FetchResult } from '#core/frontend/reads/fetch.js'
-import type { FrontEndServices } from '#core/frontend/requests/front-end-services.js'
+import type { FrontEndServices } from '#core/frontend/front-end-services.js'
 import { KeyIndex, type KeyTarget, type OnKeyAnswer } from '#core/frontend/keys/key-index.js'
 import { RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'
 import { RecordBatchView, RecordReader } from '#core/storage/log/record-batch.js'

@@ -4,7 +4,7 @@
  */
 import type { EventLoop } from '#core/frontend/event-loop.js'
 import { FrontEndMetrics } from '#core/frontend/figures/front-end-metrics.js'
-import { Router } from '#core/frontend/shards/router.js'
+import { Router } from '#core/frontend/router.js'
 import {
   type FetchedForFilter,
   type FetchForFilter,

@@ -4,7 +4,7 @@
  */
 import type { Block } from '#core/base/bytes/block-pool.js'
 import type { CoordinatorCaller } from '#core/frontend/groups/group-proxy.js'
-import type { BaseServices } from '#core/frontend/requests/front-end-services.js'
+import type { BaseServices } from '#core/frontend/front-end-services.js'
 import type { InternalTopics } from '#core/frontend/requests/internal-topics.js'
 import type { KafkaReader, KafkaWriter } from '#core/wire/kafka/kafka-wire.js'
 import type { Account } from '#core/frontend/fair/account.js'

@@ -4,7 +4,7 @@
  * Runs on: Kafka worker. Touches: connections, a timer.
  */
 import type { BrokerConfig } from '#core/base/config/broker-config.js'
-import type { BaseServices } from '#core/frontend/requests/front-end-services.js'
+import type { BaseServices } from '#core/frontend/front-end-services.js'
 import type { KafkaConnection } from './connection.js'
 import { LargeRequests } from './large-requests.js'
 import type { Account } from '#core/frontend/fair/account.js'

@@ -4,7 +4,7 @@
  */
 import type { Principal } from '../auth/principal.js'
 import { issuerSettingsOf } from '../oidc/issuer-settings.js'
-import type { OperationContext } from '../requests/front-end-services.js'
+import type { OperationContext } from '../front-end-services.js'
 import type { RequestedEdit, RowEdit } from './row-documents.js'
 
 /** Call it after the change. */

@@ -5,7 +5,7 @@
 import { isCount, isFlag } from '#core/base/text/json-shape.js'
 import type { Principal } from '../auth/principal.js'
 import type { BrokerQuery } from '../figures/other-brokers.js'
-import type { OperationContext } from '../requests/front-end-services.js'
+import type { OperationContext } from '../front-end-services.js'
 import type { RowsChanged } from './row-documents.js'
 
 /** The asking broker gives up after a second. */

@@ -8,7 +8,7 @@ import { credentialsOf, principalOfUser } from '../auth/user-index.js'
 import { invalid } from '../http/problem.js'
 import { rightsOf } from '../oidc/identity-claims.js'
 import { issuerSettingsOf } from '../oidc/issuer-settings.js'
-import type { OperationContext } from '../requests/front-end-services.js'
+import type { OperationContext } from '../front-end-services.js'
 import type { RightAnswer, RightQuestion } from './row-documents.js'
 
 /** Returns several answers if the user's credentials differ in their roles. */

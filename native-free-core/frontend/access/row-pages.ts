@@ -3,7 +3,7 @@
  * Runs on: main. Touches: nothing.
  */
 import type { RowOf, TableName, UserRow } from '#core/cluster/metadata/rows.js'
-import type { OperationContext } from '../requests/front-end-services.js'
+import type { OperationContext } from '../front-end-services.js'
 import type { RowFilter, RowPage, RowQuery, UserView, ViewOf } from './row-documents.js'
 
 const rowsPerTurn = 2000

@@ -7,7 +7,7 @@ import { check } from '../http/fields.js'
 import { invalid } from '../http/problem.js'
 import type { Schema } from '../http/route.js'
 import type { Caller } from '../requests/caller.js'
-import type { FrontEndServices } from '../requests/front-end-services.js'
+import type { FrontEndServices } from '../front-end-services.js'
 import { warningsOf } from './change-warnings.js'
 import { unconfirmedBrokers } from './confirmation.js'
 import type {

@@ -5,7 +5,7 @@
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { ApiName } from '#core/wire/protocol/codecs.generated.js'
 import type { Requester } from '../auth/audit.js'
-import type { BaseOperationContext } from '../requests/front-end-services.js'
+import type { BaseOperationContext } from '../front-end-services.js'
 import { stopping } from '../requests/operation-texts.js'
 import type { ClientQuota } from '../quotas/client-quota.js'
 

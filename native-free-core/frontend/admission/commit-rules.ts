@@ -5,7 +5,7 @@
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { PartitionPlace } from '#core/cluster/metadata/metadata-image.js'
 import type { OffsetToCommit } from '#core/wire/protocol/codecs.generated.js'
-import type { BaseServices } from '../requests/front-end-services.js'
+import type { BaseServices } from '../front-end-services.js'
 import { nameOf } from '../requests/operation-texts.js'
 import { brokerSender, type Sender } from '../shards/sender.js'
 

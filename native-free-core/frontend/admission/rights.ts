@@ -19,7 +19,7 @@ import {
   topicConfigsRow,
 } from '../auth/authorize.js'
 import { nobody, type Operation, topicOperationOf } from '../auth/principal.js'
-import type { BaseOperationContext } from '../requests/front-end-services.js'
+import type { BaseOperationContext } from '../front-end-services.js'
 import { unknownPartition } from '../requests/operation-texts.js'
 import { invalid, quoted } from '../streams/stream-errors.js'
 import type { StreamName } from '../streams/stream-types.js'

@@ -3,7 +3,7 @@
  * Runs on: main. Touches: the metadata, the topic's leader.
  */
 import { auditTopicName } from '#core/cluster/metadata/internal-topics.js'
-import type { BaseServices } from '../requests/front-end-services.js'
+import type { BaseServices } from '../front-end-services.js'
 import { InternalTopics } from '../requests/internal-topics.js'
 import { produceOwnBatch } from '../requests/own-batch.js'
 

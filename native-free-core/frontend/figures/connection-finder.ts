@@ -9,7 +9,7 @@ import type {
   FindConnectionsResponse,
   FoundConnection,
 } from '#core/wire/protocol/codecs.generated.js'
-import type { FrontEndServices } from '../requests/front-end-services.js'
+import type { FrontEndServices } from '../front-end-services.js'
 import type { Principal } from '../auth/principal.js'
 import type { ConnectionSearch, ConnectionsFound } from './connection-list.js'
 import { protocols } from './connection-name.js'

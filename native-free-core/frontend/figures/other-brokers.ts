@@ -11,7 +11,7 @@ import { isCount, isText, listOf, maybe, objectOf, oneOf, type Shape } from '#co
 import type { Peers } from '#core/cluster/reports/peers.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { releaseVersion } from '#core/version.js'
-import type { FrontEndServices } from '../requests/front-end-services.js'
+import type { FrontEndServices } from '../front-end-services.js'
 import { anonymous, Principal, type PrincipalFacts, roleNames } from '../auth/principal.js'
 
 /** Request and answer are JSON. The request must limit the size of the answer. */

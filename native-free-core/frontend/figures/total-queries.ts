@@ -3,7 +3,7 @@
  * Runs on: main. Touches: this broker's figures (reads).
  */
 import { isNumber, isText, listOf, objectOf, type Shape } from '#core/base/text/json-shape.js'
-import type { FrontEndServices } from '../requests/front-end-services.js'
+import type { FrontEndServices } from '../front-end-services.js'
 import type { BrokerSample } from './add-samples.js'
 import type { BrokerEvent } from './events.js'
 import { figureNames, type Past, type Traffic } from './history.js'

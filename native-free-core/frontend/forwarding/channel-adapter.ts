@@ -14,7 +14,7 @@ import { type BatchBytes, wholeBatch, type WriteKind } from '../admission/write-
 import { batchToWrite } from '../keys/key-query.js'
 import type { Fetch } from '../reads/fetch.js'
 import type { GroupSender } from '../groups/group-proxy.js'
-import type { FrontEndServices } from '../requests/front-end-services.js'
+import type { FrontEndServices } from '../front-end-services.js'
 import type { ProducedBatch, ProduceOutcome, ProduceOwner } from '../shards/produce-target.js'
 import { streamProxyOf } from '../streams/stream-proxy.js'
 import type { Channel } from './channel.js'

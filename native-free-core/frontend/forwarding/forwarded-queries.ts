@@ -3,7 +3,7 @@
  * Runs on: main. Touches: a shard's ring.
  */
 import { errorTable } from '#core/base/errors/error-table.js'
-import type { Router } from '../shards/router.js'
+import type { Router } from '../router.js'
 import * as frames from '#core/threads/mailbox/shard-frames.js'
 import type { RingConsumer } from '#core/threads/ring/ring.js'
 import { answerOf, malformed, type Message, type OnAnswer, viewOf } from './message.js'

@@ -5,7 +5,7 @@
  */
 import { assert } from '#core/base/errors/assert.js'
 import { errorTable } from '#core/base/errors/error-table.js'
-import type { FrontEndServices } from '../requests/front-end-services.js'
+import type { FrontEndServices } from '../front-end-services.js'
 import type { OnKeyAnswer } from '../keys/key-index.js'
 import { decodeQuery, noBytes } from '../keys/key-query.js'
 import type { Dispatcher } from './dispatcher.js'

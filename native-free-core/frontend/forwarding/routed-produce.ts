@@ -2,7 +2,7 @@
  * A produced batch that can't go straight to a shard of this broker.
  * Runs on: main. Touches: channels, a shard's ring.
  */
-import type { Router } from '../shards/router.js'
+import type { Router } from '../router.js'
 import type { ProducedBatch, ProduceOutcome, ProduceOwner } from '../shards/produce-target.js'
 import type { Channel } from './channel.js'
 import type { RoutedRequest } from './dispatcher.js'

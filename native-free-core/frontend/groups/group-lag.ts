@@ -12,7 +12,7 @@ import type { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
 import * as codecs from '#core/wire/protocol/codecs.generated.js'
 import { aliasOf } from '#core/base/text/name-alias.js'
 import type { CoordinatorCaller } from './group-proxy.js'
-import type { FrontEndServices } from '../requests/front-end-services.js'
+import type { FrontEndServices } from '../front-end-services.js'
 import { theBroker } from '../auth/principal.js'
 
 /** A partition that a group reads, as far as its coordinator knows it. */

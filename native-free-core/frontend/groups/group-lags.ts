@@ -6,7 +6,7 @@
 import type { GroupLagSummary, PartitionLag } from '#core/wire/protocol/codecs.generated.js'
 import { lagOf, watcher } from './group-lag.js'
 import { listPage } from './group-list.js'
-import type { FrontEndServices } from '../requests/front-end-services.js'
+import type { FrontEndServices } from '../front-end-services.js'
 
 /** The pause between two groups. */
 const pauseMs = 20

@@ -14,7 +14,7 @@ import type { TopicAccess } from '../cluster-access.js'
 import { InternalTopics } from '../requests/internal-topics.js'
 import { answerHandler, firstPartBytes } from '../shards/long-answer.js'
 import type { Principal } from '../auth/principal.js'
-import type { Router } from '../shards/router.js'
+import type { Router } from '../router.js'
 import type { ShardProxy } from '../shards/shard-proxy.js'
 import { coordinatorSenderOf, type Sender } from '../shards/sender.js'
 

@@ -7,7 +7,7 @@ import { refusals } from '#core/coordinators/group/refusals.js'
 import type * as codecs from '#core/wire/protocol/codecs.generated.js'
 import { rowOf } from '../auth/authorize.js'
 import type { Caller } from '../requests/caller.js'
-import type { FrontEndServices } from '../requests/front-end-services.js'
+import type { FrontEndServices } from '../front-end-services.js'
 import { checkLogEnds } from '../admission/commit-rules.js'
 
 const subscribeRow = rowOf('Subscribe')

@@ -3,7 +3,7 @@
  * Runs on: front-end threads. Touches: types only.
  */
 import type { Caller } from '../requests/caller.js'
-import type { FrontEndServices } from '../requests/front-end-services.js'
+import type { FrontEndServices } from '../front-end-services.js'
 import type { Subscriber } from '../reads/subscriptions.js'
 import type { RecordFormats } from './record-formats.js'
 

@@ -5,7 +5,7 @@
 import { errorNameOf } from '#core/base/errors/error-table.js'
 import type { Caller } from '../requests/caller.js'
 import { ConnectionTraffic } from '../connections/connection-traffic.js'
-import type { FrontEndServices } from '../requests/front-end-services.js'
+import type { FrontEndServices } from '../front-end-services.js'
 import { produce } from '../operations/produce.js'
 import { everyCodec } from '../compression/plain-batches.js'
 import { nobody, type Principal } from '../auth/principal.js'

@@ -8,7 +8,7 @@
  */
 import { decodeUtf8 } from '#core/base/bytes/utf8.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
-import type { FrontEndServices } from '../requests/front-end-services.js'
+import type { FrontEndServices } from '../front-end-services.js'
 import { brokerSender, type Sender } from '../shards/sender.js'
 import { forEachBatch, type RecordHeader, RecordReader } from '#core/storage/log/record-batch.js'
 import { decodeAnswer, encodeQuery, type KeyAnswer, type KeyQuery, noBytes } from './key-query.js'

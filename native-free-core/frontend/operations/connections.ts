@@ -7,7 +7,7 @@ import * as codecs from '#core/wire/protocol/codecs.generated.js'
 import { audited } from '../auth/audit.js'
 import type { Caller } from '../requests/caller.js'
 import type { SeenConnection } from '../figures/connection-state.js'
-import type { FrontEndServices } from '../requests/front-end-services.js'
+import type { FrontEndServices } from '../front-end-services.js'
 import { checkLimit } from './list-topics.js'
 import { type Operation, writeNothing } from './operation.js'
 

@@ -7,7 +7,7 @@ import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import * as codecs from '#core/wire/protocol/codecs.generated.js'
 import { rowOf } from '../auth/authorize.js'
 import { copiesOf, topicCopiesOf } from '../figures/copies.js'
-import type { FrontEndServices } from '../requests/front-end-services.js'
+import type { FrontEndServices } from '../front-end-services.js'
 import { checkLimit } from './list-topics.js'
 import type { Operation } from './operation.js'
 

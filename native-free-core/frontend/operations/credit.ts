@@ -5,7 +5,7 @@
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import * as codecs from '#core/wire/protocol/codecs.generated.js'
 import type { Caller } from '../requests/caller.js'
-import type { FrontEndServices } from '../requests/front-end-services.js'
+import type { FrontEndServices } from '../front-end-services.js'
 import { integer, u32 } from '../requests/json-rules.js'
 import type { Subscription } from '../reads/subscriptions.js'
 import { type Operation, writeNothing } from './operation.js'

@@ -12,7 +12,7 @@ import { rowOf } from '../auth/authorize.js'
 import type { Block } from '#core/base/bytes/block-pool.js'
 import type { Caller } from '../requests/caller.js'
 import type { Fetch, FetchSink } from '../reads/fetch.js'
-import type { FrontEndServices } from '../requests/front-end-services.js'
+import type { FrontEndServices } from '../front-end-services.js'
 import { integer, type JsonFields, optional, partition, readEncoding, topic, u32 } from '../requests/json-rules.js'
 import { nameOf } from '../requests/operation-texts.js'
 

@@ -6,7 +6,7 @@
 import type { ByteReader } from '#core/base/bytes/byte-reader.js'
 import type { ByteWriter } from '#core/base/bytes/byte-writer.js'
 import type { Caller } from '../requests/caller.js'
-import type { FrontEndServices } from '../requests/front-end-services.js'
+import type { FrontEndServices } from '../front-end-services.js'
 import type { JsonFields, JsonRules } from '../requests/json-rules.js'
 
 /**

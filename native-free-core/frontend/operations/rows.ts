@@ -7,7 +7,7 @@ import * as codecs from '#core/wire/protocol/codecs.generated.js'
 import { tableRights } from '../access/row-admin.js'
 import { invalid } from '../http/problem.js'
 import type { Caller } from '../requests/caller.js'
-import type { FrontEndServices } from '../requests/front-end-services.js'
+import type { FrontEndServices } from '../front-end-services.js'
 import { document, integer, type JsonRules, optional, text } from '../requests/json-rules.js'
 import type { JsonForm, Operation } from './operation.js'
 

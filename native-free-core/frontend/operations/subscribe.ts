@@ -9,7 +9,7 @@ import type { PartitionPlace } from '#core/cluster/metadata/metadata-image.js'
 import * as codecs from '#core/wire/protocol/codecs.generated.js'
 import { rowOf } from '../auth/authorize.js'
 import type { Caller } from '../requests/caller.js'
-import type { FrontEndServices } from '../requests/front-end-services.js'
+import type { FrontEndServices } from '../front-end-services.js'
 import {
   either,
   integer,

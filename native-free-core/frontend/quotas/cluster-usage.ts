@@ -7,7 +7,7 @@ import { hasLevel6 } from '#core/cluster/metadata/feature-level.js'
 import type { Principal } from '../auth/principal.js'
 import { gateNames } from '../fair/account.js'
 import type { BrokerQuery } from '../figures/other-brokers.js'
-import type { FrontEndServices } from '../requests/front-end-services.js'
+import type { FrontEndServices } from '../front-end-services.js'
 import type { AccountUsage } from './account-usage.js'
 import { quotaLimits } from './quota-limits.js'
 

@@ -8,7 +8,7 @@ import type { MetadataCommand } from '#core/cluster/metadata/metadata-command.js
 import { isReservedTopicName } from '#core/cluster/metadata/internal-topics.js'
 import type { AdmittedCaller } from '../admission/capacity.js'
 import type { Principal } from '../auth/principal.js'
-import type { BaseOperationContext } from '../requests/front-end-services.js'
+import type { BaseOperationContext } from '../front-end-services.js'
 import { quotaLimits } from './quota-limits.js'
 import type { Quotas } from './quotas.js'
 

@@ -4,7 +4,7 @@
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { FetchOptions } from './fetch.js'
-import type { Router } from '../shards/router.js'
+import type { Router } from '../router.js'
 
 /**
  * Returns a copy of whole batches, starting with the one that holds `offset`. It doesn't wait, so the result is empty

@@ -4,7 +4,7 @@
  */
 import type { FetchedForFilter, FetchForFilter } from '../workers/filter-messages.js'
 import type { Fetch } from './fetch.js'
-import type { Router } from '../shards/router.js'
+import type { Router } from '../router.js'
 
 export class FetchesForFilters {
   private readonly router: Router

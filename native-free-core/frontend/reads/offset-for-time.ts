@@ -13,7 +13,7 @@ import type { ListOffsetsResponse } from '#core/wire/protocol/codecs.generated.j
 import { errorTable } from '#core/base/errors/error-table.js'
 import { archivePatienceMs, archivePauseMs } from './archive-wait.js'
 import { fetchOnce } from './fetch-once.js'
-import type { BaseServices } from '../requests/front-end-services.js'
+import type { BaseServices } from '../front-end-services.js'
 import type { Account } from '../fair/account.js'
 import { AsyncGate } from '../shards/async-gate.js'
 

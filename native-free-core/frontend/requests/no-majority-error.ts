@@ -3,7 +3,7 @@
  * Runs on: main. Touches: nothing.
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
-import type { FrontEndServices } from './front-end-services.js'
+import type { FrontEndServices } from '../front-end-services.js'
 
 /** Call this on a broker that is cut off. Returns undefined if it still reaches the leaders of all those partitions. */
 export function noMajorityError(

@@ -4,7 +4,7 @@
  */
 import { brokerAccount } from '../fair/account.js'
 import type { ProduceOutcome } from '../shards/produce-target.js'
-import type { BaseServices } from './front-end-services.js'
+import type { BaseServices } from '../front-end-services.js'
 
 /** Resolves with the batch's offset. */
 export function produceOwnBatch(services: BaseServices, partitionId: number, bytes: Uint8Array): Promise<number> {

@@ -10,7 +10,7 @@ import { type RegistryChange, type RegistryCopies, rowKeyOf } from '#core/wire/s
 import { audited, auditRefusal, type Requester } from '../auth/audit.js'
 import { refusal, type Right } from '../auth/authorize.js'
 import type { Account } from '../fair/account.js'
-import type { BaseServices } from '../requests/front-end-services.js'
+import type { BaseServices } from '../front-end-services.js'
 import { addTo } from '../shards/add-to.js'
 import { AsyncGate } from '../shards/async-gate.js'
 import type { FromSchemas, ResultOf, TaskName, TaskOf, ToSchemas } from '../workers/schema-messages.js'

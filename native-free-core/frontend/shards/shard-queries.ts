@@ -17,7 +17,7 @@ import { hasTransactions } from '#core/cluster/metadata/feature-level.js'
 import type { ListOffsetsResponse } from '#core/wire/protocol/codecs.generated.js'
 import type { RingConsumer } from '#core/threads/ring/ring.js'
 import type { TopicAccess } from '../cluster-access.js'
-import type { Router } from './router.js'
+import type { Router } from '../router.js'
 import { brokerSender, type Sender } from './sender.js'
 
 export interface PartitionState {

@@ -5,7 +5,7 @@
 import { defaultFactor } from '#core/cluster/placement/copy-rules.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { audited, type Requester } from '../auth/audit.js'
-import type { OperationContext } from '../requests/front-end-services.js'
+import type { OperationContext } from '../front-end-services.js'
 
 export const defaultTopic = 'streams'
 

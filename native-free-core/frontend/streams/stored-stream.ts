@@ -9,7 +9,7 @@ import type { StreamCommand, StreamOutcome } from '#core/coordinators/streams/st
 import { streamPartitionOf, streamProxyOf } from './stream-proxy.js'
 import { readStreamBatch, type StreamBatch } from '#core/coordinators/streams/stream-record.js'
 import type { StreamState } from '#core/coordinators/streams/stream-state.js'
-import type { FrontEndServices } from '../requests/front-end-services.js'
+import type { FrontEndServices } from '../front-end-services.js'
 import { shownState } from './stream-offset.js'
 import type { StreamCaller } from './stream-types.js'
 

@@ -5,7 +5,7 @@
 import { encodeUtf8 } from '#core/base/bytes/utf8.js'
 import { holdsStreams } from '#core/base/config/topic-kind.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
-import type { FrontEndServices } from '../requests/front-end-services.js'
+import type { FrontEndServices } from '../front-end-services.js'
 import { answerHandler, firstPartBytes } from '../shards/long-answer.js'
 import { murmur2, partitionForKey } from '#core/storage/log/murmur2.js'
 import { RequestType, StreamFrame } from '#core/threads/mailbox/shard-frames.js'

@@ -4,7 +4,7 @@
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { fetchOnce } from '../reads/fetch-once.js'
-import type { FrontEndServices } from '../requests/front-end-services.js'
+import type { FrontEndServices } from '../front-end-services.js'
 import { nameOf } from '../requests/operation-texts.js'
 import { partitionInfoOf } from '../requests/partition-leaders.js'
 import type { PartitionPlace, TopicImage } from '#core/cluster/metadata/metadata-image.js'

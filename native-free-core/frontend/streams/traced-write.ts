@@ -4,7 +4,7 @@
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { AppendToStream, CreateStream, StreamOutcome } from '#core/coordinators/streams/stream-commands.js'
-import type { FrontEndServices } from '../requests/front-end-services.js'
+import type { FrontEndServices } from '../front-end-services.js'
 import { traceHeadersOf } from '../tracing/request-headers.js'
 import type { StoredStream } from './stored-stream.js'
 import { accepted } from './stream-errors.js'

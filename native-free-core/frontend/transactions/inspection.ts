@@ -6,7 +6,7 @@
 import { shown } from '#core/coordinators/common/names.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { CoordinatorCaller } from '../groups/group-proxy.js'
-import type { BaseServices } from '../requests/front-end-services.js'
+import type { BaseServices } from '../front-end-services.js'
 import type { ProducerFacts } from '#core/storage/log/producer-state.js'
 import { producerFields, ProducersReply, producersReplyBytes, RequestType } from '#core/threads/mailbox/shard-frames.js'
 import { brokerCaller } from '../groups/broker-caller.js'

@@ -4,7 +4,7 @@
  */
 import type { Marker } from '#core/storage/transactions/marker.js'
 import { MarkerRequest, RequestType } from '#core/threads/mailbox/shard-frames.js'
-import type { BaseServices } from '../requests/front-end-services.js'
+import type { BaseServices } from '../front-end-services.js'
 
 /** `firstOffset`: see MarkerRequest. */
 export function writeMarker(

@@ -4,7 +4,7 @@
  */
 import type { Peers } from '#core/cluster/reports/peers.js'
 import { totalQueries } from '#core/frontend/figures/total-queries.js'
-import type { FrontEndServices } from '#core/frontend/requests/front-end-services.js'
+import type { FrontEndServices } from '#core/frontend/front-end-services.js'
 import { brokerQueries } from './broker-queries.js'
 import type { ClusterControl } from './cluster-control.js'
 

@@ -8,7 +8,7 @@ import { AuditTopic } from '#core/frontend/audit/audit-topic.js'
 import { writeAuditBatch } from '#core/frontend/audit/audit-writer.js'
 import { TrafficAudit } from '#core/frontend/audit/traffic-audit.js'
 import type { AuditEntry, AuditStore } from '#core/frontend/auth/audit.js'
-import type { BaseServices } from '#core/frontend/requests/front-end-services.js'
+import type { BaseServices } from '#core/frontend/front-end-services.js'
 
 type Log = { warn(message: string): void }
 

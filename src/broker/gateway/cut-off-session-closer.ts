@@ -3,7 +3,7 @@
  * load balancer's address, or that ignore the Leaders push. A client that reconnects can still read the local copies.
  * Runs on: main, once a second. Touches: those connections.
  */
-import type { FrontEndServices } from '#core/frontend/requests/front-end-services.js'
+import type { FrontEndServices } from '#core/frontend/front-end-services.js'
 import { noMajorityError } from '#core/frontend/requests/no-majority-error.js'
 import type { Session } from './session.js'
 

@@ -2,7 +2,7 @@
  * What sessions share: one object for a gateway.
  * Runs on: main. Touches: types only.
  */
-import type { OperationContext } from '#core/frontend/requests/front-end-services.js'
+import type { OperationContext } from '#core/frontend/front-end-services.js'
 import type { ThreadGate } from '#core/frontend/fair/thread-gate.js'
 import type { AuthenticationFailures } from '#core/frontend/auth/authentication-failures.js'
 import type { Authenticator } from '#core/frontend/auth/authenticator.js'

@@ -5,7 +5,7 @@
  */
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
-import type { FrontEndServices } from '#core/frontend/requests/front-end-services.js'
+import type { FrontEndServices } from '#core/frontend/front-end-services.js'
 import { senderOf } from '#core/frontend/auth/principal.js'
 import type { Backlog } from '#core/frontend/http/backlog.js'
 import { tokenIn } from '#core/frontend/http/bearer.js'

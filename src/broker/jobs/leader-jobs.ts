@@ -3,7 +3,7 @@
  * streams, and samples the lag of groups. The jobs reach the shards through main's rings, as requests of clients do.
  * Runs on: main. Touches: the rings, and other brokers through the forwarder.
  */
-import type { FrontEndServices } from '#core/frontend/requests/front-end-services.js'
+import type { FrontEndServices } from '#core/frontend/front-end-services.js'
 import { StreamExpiryTimer } from './stream-expiry-timer.js'
 import { TransactionMarkerWriter } from './transaction-marker-writer.js'
 

@@ -4,7 +4,7 @@
  * Runs on: main. Touches: the metadata (reads).
  */
 import { holdsStreams } from '#core/base/config/topic-kind.js'
-import type { FrontEndServices } from '#core/frontend/requests/front-end-services.js'
+import type { FrontEndServices } from '#core/frontend/front-end-services.js'
 
 export class StreamExpiryTimer {
   private readonly services: FrontEndServices

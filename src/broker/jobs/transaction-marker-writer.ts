@@ -4,7 +4,7 @@
  * Runs on: main. Touches: the rings, and other brokers through the forwarder.
  */
 import { brokerCaller } from '#core/frontend/groups/broker-caller.js'
-import type { BaseServices } from '#core/frontend/requests/front-end-services.js'
+import type { BaseServices } from '#core/frontend/front-end-services.js'
 import { partitionInfoOf } from '#core/frontend/requests/partition-leaders.js'
 import type { PendingMarkers } from '#core/coordinators/transaction/messages.js'
 import { type SendToCoordinator, transactionTopic } from '#core/frontend/transactions/transaction-proxy.js'

@@ -18,7 +18,7 @@ import type { DeleteTopic, MetadataCommand } from '#core/cluster/metadata/metada
 import type { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
 import type { CommandValue } from '#core/cluster/metadata/metadata-state.js'
 import { brokerCaller } from '#core/frontend/groups/broker-caller.js'
-import type { FrontEndServices } from '#core/frontend/requests/front-end-services.js'
+import type { FrontEndServices } from '#core/frontend/front-end-services.js'
 import type { ScrapedSample } from '#core/threads/metrics/prometheus.js'
 import type { ClusterMember } from '../cluster/cluster-member.js'
 import type { Log } from '../process/log-sink.js'

@@ -5,7 +5,7 @@
 import type { BrokerConfig } from '#core/base/config/broker-config.js'
 import { FetchesForFilters } from '#core/frontend/reads/fetches-for-filters.js'
 import type { FilterListener, FilterPort } from '#core/frontend/reads/filters.js'
-import type { Router } from '#core/frontend/shards/router.js'
+import type { Router } from '#core/frontend/router.js'
 import {
   type FetchForFilter,
   FilterProgress,

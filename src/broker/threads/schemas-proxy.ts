@@ -3,7 +3,7 @@
  * Runs on: main. Touches: the worker's port, a timer.
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
-import type { BaseServices } from '#core/frontend/requests/front-end-services.js'
+import type { BaseServices } from '#core/frontend/front-end-services.js'
 import type { Registry } from '#core/frontend/schemas/registry.js'
 import type { BatchCheck, CheckedBatch, FromSchemas, ToSchemas } from '#core/frontend/workers/schema-messages.js'
 import type { StartWorker, WorkerThread } from '../test-hooks.js'

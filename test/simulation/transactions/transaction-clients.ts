@@ -6,7 +6,7 @@
 import { encodeUtf8 } from '#core/base/bytes/utf8.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { FetchResult } from '#core/frontend/reads/fetch.js'
-import type { BaseServices } from '#core/frontend/requests/front-end-services.js'
+import type { BaseServices } from '#core/frontend/front-end-services.js'
 import type { ProducedBatch } from '#core/frontend/shards/produce-target.js'
 import { errorCodeIn } from '#core/storage/log/batch-refusal.js'
 import { RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'

@@ -5,7 +5,7 @@
  */
 import { expect } from 'chai'
 import type { GatewayContext } from '#src/broker/gateway/gateway-context.js'
-import type { FrontEndServices } from '#core/frontend/requests/front-end-services.js'
+import type { FrontEndServices } from '#core/frontend/front-end-services.js'
 import { batchOf, codeOf, GatewayFixture, type RawClient } from '../../support/gateway-fixture.js'
 
 interface Inside {

@@ -4,7 +4,7 @@
  * Runs on: Kafka worker. Touches: the shards' rings.
  */
 import { errorTable } from '#core/base/errors/error-table.js'
-import type { Router } from '#core/frontend/shards/router.js'
+import type { Router } from '#core/frontend/router.js'
 import type { ShardProxy } from '#core/frontend/shards/shard-proxy.js'
 import {
   EndsReply,

@@ -17,7 +17,7 @@ import type { CommandValue } from '#core/cluster/metadata/metadata-state.js'
 import type { QuorumProgress } from '#core/cluster/quorum/quorum-progress.js'
 import type { SendToCoordinator } from '#core/frontend/transactions/transaction-proxy.js'
 import type { MainPort } from './main-port.js'
-import type { BaseOperationContext } from '#core/frontend/requests/front-end-services.js'
+import type { BaseOperationContext } from '#core/frontend/front-end-services.js'
 
 type ClusterMessage = Extract<ToFrontEnd, { kind: 'changes' | 'image' | 'view' | 'answer' | 'refusal' }>
 

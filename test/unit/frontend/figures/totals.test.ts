@@ -8,7 +8,7 @@ import { addSamples, type BrokerSample } from '#core/frontend/figures/add-sample
 import { partOf } from '#core/frontend/figures/history.js'
 import { type BrokerQuery, maxOpenQueries, OtherBrokers } from '#core/frontend/figures/other-brokers.js'
 import { naming } from '#core/frontend/figures/shared-history.js'
-import type { FrontEndServices } from '#core/frontend/requests/front-end-services.js'
+import type { FrontEndServices } from '#core/frontend/front-end-services.js'
 import { Principal, theBroker } from '#core/frontend/auth/principal.js'
 import { releaseVersion } from '#core/version.js'
 import type { Log } from '#src/broker/process/log-sink.js'
