@@ -5,7 +5,7 @@
 import { explain } from '../auth/explain.js'
 import { Principal, type PrincipalFacts } from '../auth/principal.js'
 import { credentialsOf, principalOfUser } from '../auth/user-index.js'
-import { invalid } from '../http/problem.js'
+import { invalid } from '../validation/problem.js'
 import { rightsOf } from '../oidc/identity-claims.js'
 import { issuerSettingsOf } from '../oidc/issuer-settings.js'
 import type { OperationContext } from '../front-end-services.js'

@@ -7,7 +7,7 @@ import { checkRow, maxTokensPerUser } from '#core/cluster/metadata/row-checks.js
 import type { RowTables } from '#core/cluster/metadata/row-tables.js'
 import { keyOf, quotaKeyOf, type QuotaRow, type RowChange, type UserRow } from '#core/cluster/metadata/rows.js'
 import type { Authenticator } from '../auth/authenticator.js'
-import { invalid, shown } from '../http/problem.js'
+import { invalid, shown } from '../validation/problem.js'
 import type { QuotaEdit, RowEdit, UserEdit } from './row-documents.js'
 import { needsPrefixes } from './user-rules.js'
 

@@ -6,7 +6,7 @@ import { aclOperations, aclResources, quotaKeys, tableNames } from '#core/cluste
 import { scramMechanisms } from '#core/wire/kafka/scram-keys.js'
 import { roleNames } from '../auth/principal.js'
 import type { Field, Schema } from '../http/route.js'
-import { arrayOf, flag, integer, objectOf, text, textOrNull } from '../http/schemas.js'
+import { arrayOf, flag, integer, objectOf, text, textOrNull } from '../validation/schemas.js'
 import { explainedOperations } from './row-documents.js'
 
 export const maxRowsPerRequest = 1000

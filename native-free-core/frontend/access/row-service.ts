@@ -3,8 +3,8 @@
  * Runs on: main. Touches: the metadata through RowAdmin, the peers.
  */
 import type { UserPassword, UserToken } from '#core/cluster/metadata/rows.js'
-import { check } from '../http/fields.js'
-import { invalid } from '../http/problem.js'
+import { check } from '../validation/fields.js'
+import { invalid } from '../validation/problem.js'
 import type { Schema } from '../http/route.js'
 import type { Caller } from '../requests/caller.js'
 import type { FrontEndServices } from '../front-end-services.js'

@@ -7,7 +7,7 @@ import type { UserRow } from '#core/cluster/metadata/rows.js'
 import type { Authenticator } from '../auth/authenticator.js'
 import { anonymous, nobody } from '../auth/principal.js'
 import { credentialsOf } from '../auth/user-index.js'
-import { invalid, shown } from '../http/problem.js'
+import { invalid, shown } from '../validation/problem.js'
 
 /** These have a meaning of their own in ACLs, paths or the audit log. */
 const reservedNames = [anonymous.name, nobody.name, '*', '.', '..']

@@ -4,10 +4,10 @@
  */
 import { errorTable } from '#core/base/errors/error-table.js'
 import { rowOf } from '../auth/authorize.js'
-import { problemType } from './problem.js'
+import { problemType } from '../validation/problem.js'
 import { parameterPattern } from './route-finder.js'
 import type { AnswerRow, Route } from './route.js'
-import { arrayOf, flag, integer, objectOf, text } from './schemas.js'
+import { arrayOf, flag, integer, objectOf, text } from '../validation/schemas.js'
 
 const string = { type: 'string' }
 const problemContent = { [problemType]: { schema: { $ref: '#/components/schemas/Problem' } } }

@@ -2,7 +2,7 @@
  * Finds the routes of a path. Paths are taken as they are: dots and doubled slashes mean nothing special.
  * Runs on: front-end threads. Touches: nothing.
  */
-import { percentDecoded } from './fields.js'
+import { percentDecoded } from '../validation/fields.js'
 import type { Route } from './route.js'
 
 export const parameterPattern = /\{(\w+)(\*?)\}/g

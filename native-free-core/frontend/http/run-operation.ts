@@ -5,7 +5,7 @@
 import type { JsonFields } from '../requests/json-rules.js'
 import type { Operation } from '../operations/operation.js'
 import type { Call } from './call.js'
-import { invalid, shown } from './problem.js'
+import { invalid, shown } from '../validation/problem.js'
 import { requestEnded } from './request-body.js'
 
 export async function run<Request, Response>(

@@ -5,7 +5,7 @@
 import { decodeUtf8, encodeUtf8 } from '#core/base/bytes/utf8.js'
 import * as codecs from '#core/wire/protocol/codecs.generated.js'
 import { tableRights } from '../access/row-admin.js'
-import { invalid } from '../http/problem.js'
+import { invalid } from '../validation/problem.js'
 import type { Caller } from '../requests/caller.js'
 import type { FrontEndServices } from '../front-end-services.js'
 import { document, integer, type JsonRules, optional, text } from '../requests/json-rules.js'

@@ -5,7 +5,7 @@
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import { errorTable } from '#core/base/errors/error-table.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
-import { problemHeaders, problemText, shown } from '#core/frontend/http/problem.js'
+import { problemHeaders, problemText, shown } from '#core/frontend/validation/problem.js'
 import { type ClientMessage, readTunnelFrame, tunnelFrame } from '#core/wire/protocol/tunnel-frame.js'
 
 type Check = (value: unknown) => boolean

@@ -6,7 +6,7 @@ import type { DescMessage, DescMethod, MessageInitShape, MessageShape } from '@b
 import { ByteReader } from '#core/base/bytes/byte-reader.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { TopicImage } from '#core/cluster/metadata/metadata-image.js'
-import { invalid } from '#core/frontend/http/problem.js'
+import { invalid } from '#core/frontend/validation/problem.js'
 import { run } from '#core/frontend/http/run-operation.js'
 import type { Operation } from '#core/frontend/operations/operation.js'
 import { received } from '#core/frontend/operations/groups.js'

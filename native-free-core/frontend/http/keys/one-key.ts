@@ -9,7 +9,7 @@ import type { KeyIndex, KeyRange, LatestRecord, RangeOptions } from '../../keys/
 import { partitionForKey } from '#core/storage/log/murmur2.js'
 import type { TopicImage } from '#core/cluster/metadata/metadata-image.js'
 import type { Call } from '../call.js'
-import { invalid, shown } from '../problem.js'
+import { invalid, shown } from '../../validation/problem.js'
 import { requestEnded } from '../request-body.js'
 import { bytesOfHex } from './key-texts.js'
 

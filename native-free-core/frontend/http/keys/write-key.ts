@@ -8,7 +8,7 @@ import { putKey } from '../../operations/keys.js'
 import { Expected } from '../../keys/key-query.js'
 import { RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'
 import type { Call } from '../call.js'
-import { invalid, shown } from '../problem.js'
+import { invalid, shown } from '../../validation/problem.js'
 import { run } from '../run-operation.js'
 import { type KeyFields, offsetOfTag, OneKey } from './one-key.js'
 

@@ -9,7 +9,7 @@ import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { offsetForTime } from '../../reads/offset-for-time.js'
 import type { TopicImage } from '#core/cluster/metadata/metadata-image.js'
 import type { Call } from '../call.js'
-import { invalid, shown } from '../problem.js'
+import { invalid, shown } from '../../validation/problem.js'
 import { requestEnded } from '../request-body.js'
 
 export interface Bounds {

@@ -10,7 +10,7 @@ import { encodeUtf8 } from '#core/base/bytes/utf8.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { crc32cOf } from '#core/storage/log/crc32c.js'
 import type { Call } from '../call.js'
-import { invalid, shown } from '../problem.js'
+import { invalid, shown } from '../../validation/problem.js'
 
 export interface Producer {
   readonly producerId: number

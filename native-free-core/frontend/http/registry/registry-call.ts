@@ -13,7 +13,7 @@ import { isLive, type RegistryState } from '../../schemas/registry-state.js'
 import type { Action, Registry } from '../../schemas/registry.js'
 import { type Selection, selected } from '../../schemas/subjects.js'
 import type { Call } from '../call.js'
-import { shown } from '../problem.js'
+import { shown } from '../../validation/problem.js'
 import { mayBeOldJava } from './old-java-clients.js'
 
 type SchemaDocument = JsonObject & { readonly schema: string }

@@ -6,9 +6,9 @@ import { encodeUtf8 } from '#core/base/bytes/utf8.js'
 import { errorRows } from '#core/base/errors/error-table.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { openApiOf } from '../openapi.js'
-import { shown } from '../problem.js'
+import { shown } from '../../validation/problem.js'
 import type { Route } from '../route.js'
-import { json } from '../schemas.js'
+import { json } from '../../validation/schemas.js'
 
 const common = { section: 'About the API', method: 'GET', right: 'public', errors: [] } as const
 

@@ -7,10 +7,10 @@ import { type AclRow, clusterResourceName } from '#core/cluster/metadata/rows.js
 import type { QuotaEdit } from '../../access/row-documents.js'
 import { aclFields, questionFields, quota } from '../../access/row-schemas.js'
 import { describeRows } from '../../operations/rows.js'
-import { check, readJson } from '../fields.js'
+import { check, readJson } from '../../validation/fields.js'
 import type { Route } from '../route.js'
 import { runJson } from '../run-operation.js'
-import { arrayOf, flag, json, objectOf, text } from '../schemas.js'
+import { arrayOf, flag, json, objectOf, text } from '../../validation/schemas.js'
 import { answerChange, findRows, listing, outcome, rightTo } from './row-calls.js'
 import { type Settings, settings, settingTexts } from './topics.js'
 

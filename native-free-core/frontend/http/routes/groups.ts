@@ -19,11 +19,11 @@ import {
 import { codecs } from '#core/wire/protocol/codecs.generated.js'
 import { aliasOf, mayBeAlias, prefixOfAlias, resolveAlias } from '#core/base/text/name-alias.js'
 import type { Call } from '../call.js'
-import { check, readJson } from '../fields.js'
+import { check, readJson } from '../../validation/fields.js'
 import { partitionsOf, placesOf, readStart } from '../records/partition-ranges.js'
 import type { Route } from '../route.js'
 import { run, runJson } from '../run-operation.js'
-import { arrayOf, flag, integer, json, nextPage, objectOf, struct, text } from '../schemas.js'
+import { arrayOf, flag, integer, json, nextPage, objectOf, struct, text } from '../../validation/schemas.js'
 import { partitionList, starts } from './records.js'
 
 const section = 'Consumer groups'

@@ -8,7 +8,7 @@ import { readKey } from '../keys/read-key.js'
 import { writeKey } from '../keys/write-key.js'
 import { ndjsonType } from '../records/live-answer.js'
 import type { Route } from '../route.js'
-import { arrayOf, flag, integer, json, nextPage, objectOf, text } from '../schemas.js'
+import { arrayOf, flag, integer, json, nextPage, objectOf, text } from '../../validation/schemas.js'
 import { partitionList, readFields, storedRecord } from './records.js'
 
 const section = 'Keys'

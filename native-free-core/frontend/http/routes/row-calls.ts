@@ -10,7 +10,7 @@ import { changeRows, describeRows } from '../../operations/rows.js'
 import type { Call } from '../call.js'
 import type { OwnRight, Route, Schema } from '../route.js'
 import { runJson } from '../run-operation.js'
-import { arrayOf, integer, json, nextPage, objectOf, text } from '../schemas.js'
+import { arrayOf, integer, json, nextPage, objectOf, text } from '../../validation/schemas.js'
 
 export const outcomeFields = {
   changed: integer('How many rows differ from before.'),

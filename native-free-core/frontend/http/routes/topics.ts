@@ -6,11 +6,11 @@ import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import { listTopics } from '../../operations/list-topics.js'
 import { addPartitions, alterTopicConfig, createTopic, deleteTopic, describeTopic } from '../../operations/topics.js'
 import type { Call } from '../call.js'
-import { readJson } from '../fields.js'
-import { invalid, shown } from '../problem.js'
+import { readJson } from '../../validation/fields.js'
+import { invalid, shown } from '../../validation/problem.js'
 import type { Field, Route } from '../route.js'
 import { run, runJson } from '../run-operation.js'
-import { arrayOf, flag, integer, json, nextPage, objectOf, struct, text } from '../schemas.js'
+import { arrayOf, flag, integer, json, nextPage, objectOf, struct, text } from '../../validation/schemas.js'
 
 export type Settings = Readonly<Record<string, string | number | boolean | null>>
 

@@ -7,9 +7,9 @@ import type { UserFields, UserRequest, UserView } from '../../access/row-documen
 import { unknownUser } from '../../access/row-edits.js'
 import { newToken, password, passwordFields, userFields, userName } from '../../access/row-schemas.js'
 import type { Call } from '../call.js'
-import { readJson } from '../fields.js'
+import { readJson } from '../../validation/fields.js'
 import type { Route } from '../route.js'
-import { arrayOf, flag, integer, json, objectOf, text } from '../schemas.js'
+import { arrayOf, flag, integer, json, objectOf, text } from '../../validation/schemas.js'
 import { answerChange, findRows, listing, outcome, outcomeFields, rightTo } from './row-calls.js'
 
 const section = 'Users'

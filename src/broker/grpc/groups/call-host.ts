@@ -5,7 +5,7 @@
 import type { MessageInitShape } from '@bufbuild/protobuf'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { TopicImage } from '#core/cluster/metadata/metadata-image.js'
-import { invalid } from '#core/frontend/http/problem.js'
+import { invalid } from '#core/frontend/validation/problem.js'
 import { run } from '#core/frontend/http/run-operation.js'
 import * as groups from '#core/frontend/operations/groups.js'
 import { commitInTransaction } from '#core/frontend/operations/transactions.js'

@@ -5,7 +5,7 @@
 import { randomUUID } from 'node:crypto'
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import { checkGroupName } from '#core/coordinators/group/join-facts.js'
-import { invalid, shown } from '#core/frontend/http/problem.js'
+import { invalid, shown } from '#core/frontend/validation/problem.js'
 import { readStart } from '#core/frontend/http/records/partition-ranges.js'
 import { type ConsumeRequest_Join, ConsumeRequestSchema, RecordService } from '../generated/streambus.generated.js'
 import { CallHost } from '../groups/call-host.js'

@@ -4,7 +4,7 @@
  * Runs on: main. Touches: the shards through the call.
  */
 import type { ProducerIdentity } from '#core/client/partition-producer.js'
-import { invalid } from '#core/frontend/http/problem.js'
+import { invalid } from '#core/frontend/validation/problem.js'
 import { withNote } from '#core/frontend/http/records/record-writer.js'
 import { run } from '#core/frontend/http/run-operation.js'
 import { initProducerId } from '#core/frontend/operations/cluster.js'

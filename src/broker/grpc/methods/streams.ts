@@ -4,7 +4,7 @@
  */
 import type { MessageInitShape } from '@bufbuild/protobuf'
 import type { Lifetime, StreamState } from '#core/coordinators/streams/stream-state.js'
-import { invalid } from '#core/frontend/http/problem.js'
+import { invalid } from '#core/frontend/validation/problem.js'
 import { bodyTooLarge } from '#core/frontend/http/request-body.js'
 import { checkedContentType, longestTtlSeconds } from '#core/frontend/http/streams/stream-headers.js'
 import { defaultTopic } from '#core/frontend/streams/default-topic.js'

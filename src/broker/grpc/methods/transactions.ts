@@ -4,7 +4,7 @@
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { noIdentity, type ProducerIdentity } from '#core/client/partition-producer.js'
-import { shown } from '#core/frontend/http/problem.js'
+import { shown } from '#core/frontend/validation/problem.js'
 import { producerName } from '#core/frontend/http/records/producer-headers.js'
 import { run } from '#core/frontend/http/run-operation.js'
 import { endTransaction, initTransactions } from '#core/frontend/operations/transactions.js'

@@ -8,7 +8,7 @@
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { maxBatchesInFlight, type ProducerIdentity, sequenceAfter } from '#core/client/partition-producer.js'
 import type { TopicImage } from '#core/cluster/metadata/metadata-image.js'
-import { invalid } from '#core/frontend/http/problem.js'
+import { invalid } from '#core/frontend/validation/problem.js'
 import { requestEnded } from '#core/frontend/http/request-body.js'
 import { maxMessageBytesOf } from '#core/frontend/requests/batch-size.js'
 import { batchHeaderBytes } from '#core/storage/log/record-batch.js'

@@ -4,7 +4,7 @@
  */
 import { decodeUtf8, isUtf8 } from '#core/base/bytes/utf8.js'
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
-import { invalid } from '#core/frontend/http/problem.js'
+import { invalid } from '#core/frontend/validation/problem.js'
 import { bytesTag, malformed, ProtobufReader, tooMany, varintTag } from './protobuf.js'
 
 /** Where a key and a value end in the message, and their lengths. -1 means null. */

@@ -4,7 +4,7 @@
  */
 import { errorTable } from '#core/base/errors/error-table.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
-import type { Headers } from './call.js'
+import type { Headers } from '../http/call.js'
 
 export const problemType = 'application/problem+json'
 

@@ -6,9 +6,9 @@ import { isUtf8, textOfUtf8 } from '#core/base/bytes/utf8.js'
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import { utf8Of } from '#core/base/text/text-reader.js'
 import { charsetOf } from './body-type.js'
-import type { Call } from './call.js'
+import type { Call } from '../http/call.js'
 import { invalid, shown } from './problem.js'
-import type { Route, Schema } from './route.js'
+import type { Route, Schema } from '../http/route.js'
 
 export function percentDecoded(text: string): string {
   // Transports differ in how they read other bytes.

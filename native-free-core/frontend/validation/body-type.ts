@@ -2,7 +2,7 @@
  * What the Content-Type of a request says about its body.
  * Runs on: front-end threads. Touches: nothing.
  */
-import type { Call } from './call.js'
+import type { Call } from '../http/call.js'
 
 /** JSON Lines has no registered type, so every tool has its own name for it. */
 const jsonLinesType = /^(application|text)\/(x-)?(nd-?json|ldjson|jsonl|json-?lines)$/

@@ -3,7 +3,7 @@
  * Runs on: front-end threads. Touches: nothing.
  */
 import { type FieldRow, structRows } from '#core/wire/protocol/message-table.js'
-import type { BodyRow, Field, Schema } from './route.js'
+import type { BodyRow, Field, Schema } from '../http/route.js'
 
 export const text = (description: string, rest: Schema = {}): Field => ({ type: 'string', ...rest, description })
 export const integer = (description: string, rest: Schema = {}): Field => ({ type: 'integer', ...rest, description })
