@@ -22,7 +22,7 @@ import type {
 } from '#core/wire/protocol/codecs.generated.js'
 import { createDoorbell } from '#core/threads/ring/doorbell.js'
 import type { ClusterAccess } from '#core/frontend/cluster-access.js'
-import { isLoopbackAddress } from '#core/frontend/connections/addresses.js'
+import { isLoopbackAddress } from '#core/frontend/auth/addresses.js'
 import type { Leaders } from '#core/cluster/reports/leaders.js'
 import type { ClusterManagement } from '#core/cluster/status/management.js'
 import type { ClusterMember } from './cluster/cluster-member.js'

@@ -5,7 +5,7 @@
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
 import { connect as connectTls, createSecureContext, type SecureContext, TLSSocket } from 'node:tls'
 import { peerLimits } from '#core/base/config/peer-limits.js'
-import { isLoopbackAddress, networkOf } from '#core/frontend/connections/addresses.js'
+import { isLoopbackAddress, networkOf } from '#core/frontend/auth/addresses.js'
 import type { PeerSettings, PeerTls } from '#core/threads/mailbox/peer-messages.js'
 import { Connection } from './connection.js'
 

@@ -9,7 +9,7 @@ import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { isPowerOfTwo, RepeatCounter } from '#core/threads/metrics/repeat-counter.js'
 import type { AuditSink } from './audit.js'
 import type { FrontEndMetrics } from '../figures/front-end-metrics.js'
-import { networkOf } from '../connections/addresses.js'
+import { networkOf } from './addresses.js'
 
 export const firstFailureDelayMs = 100
 /** The longest delay, as a multiple of the first. */

@@ -9,7 +9,7 @@ import type { BrokerConfig } from '#core/base/config/broker-config.js'
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { anonymous, type Principal } from '../auth/principal.js'
-import { isLoopbackAddress, networkOf } from './addresses.js'
+import { isLoopbackAddress, networkOf } from '../auth/addresses.js'
 import { Usage } from './usage.js'
 import type { Quotas } from '../quotas/quotas.js'
 

@@ -6,7 +6,7 @@
  */
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import { isPowerOfTwo, RepeatCounter } from '#core/threads/metrics/repeat-counter.js'
-import { networkOf } from './addresses.js'
+import { networkOf } from '../auth/addresses.js'
 
 const intervalMs = 1000
 

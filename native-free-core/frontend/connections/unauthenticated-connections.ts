@@ -7,7 +7,7 @@
  * once, and each handshake takes a while: if newer connections displaced older ones, none would ever finish.
  */
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
-import { networkOf } from './addresses.js'
+import { networkOf } from '../auth/addresses.js'
 
 /** When each was added, in ms; the oldest comes first. */
 type OfNetwork<Connection> = Map<Connection, number>

@@ -12,7 +12,7 @@ import { isPowerOfTwo, RepeatCounter } from '#core/threads/metrics/repeat-counte
 import { refusalOfUser } from '../auth/authentication-failures.js'
 import { type IdentityProvider, recentOutage } from '../auth/identity-provider.js'
 import { Principal } from '../auth/principal.js'
-import { networkOf } from '../connections/addresses.js'
+import { networkOf } from '../auth/addresses.js'
 import { CheckQueue } from './check-queue.js'
 import { groupsOf, nameOf, rightsOf, rolesOf, whyNoGroups } from './identity-claims.js'
 import { IssuerKeys } from './issuer-keys.js'

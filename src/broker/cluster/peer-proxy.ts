@@ -6,7 +6,7 @@ import { MessageChannel, type MessagePort } from 'node:worker_threads'
 import type { ChannelListener, PeerChannels, PeerLink, Peers } from '#core/cluster/reports/peers.js'
 import type { BrokerConfig } from '#core/base/config/broker-config.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
-import { isLoopbackAddress } from '#core/frontend/connections/addresses.js'
+import { isLoopbackAddress } from '#core/frontend/auth/addresses.js'
 import type { PeerRings } from '#core/threads/mailbox/peer-frames.js'
 import type {
   NetworkFault,

@@ -4,7 +4,7 @@
  */
 import type { BrokerConfig } from '#core/base/config/broker-config.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
-import { isLoopbackAddress } from '#core/frontend/connections/addresses.js'
+import { isLoopbackAddress } from '#core/frontend/auth/addresses.js'
 import { environmentNameOf } from './config-variables.js'
 
 const firstToken = 'streambus token create --name admin --roles admin --add-to tokens.yaml'

@@ -8,7 +8,7 @@
  */
 import type { BrokerConfig } from '#core/base/config/broker-config.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
-import { isLoopbackAddress } from '#core/frontend/connections/addresses.js'
+import { isLoopbackAddress } from '#core/frontend/auth/addresses.js'
 
 export interface Exposure {
   readonly host: string

@@ -3,7 +3,7 @@
  * Runs on: main. Touches: nothing.
  */
 import type { BrokerConfig } from '#core/base/config/broker-config.js'
-import { isLoopbackAddress, isLoopbackName } from '#core/frontend/connections/addresses.js'
+import { isLoopbackAddress, isLoopbackName } from '#core/frontend/auth/addresses.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { tunnelSubprotocol } from '#core/wire/protocol/tunnel-frame.js'
 import type { UpgradeRequest } from './transport.js'

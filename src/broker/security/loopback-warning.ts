@@ -4,7 +4,7 @@
  * Runs on: main, the command line. Touches: the system's resolver.
  */
 import type { BrokerConfig } from '#core/base/config/broker-config.js'
-import { isLoopbackAddress } from '#core/frontend/connections/addresses.js'
+import { isLoopbackAddress } from '#core/frontend/auth/addresses.js'
 
 /** Resolves with the address that a server or a client would use for the name, or undefined if it has none. */
 export type Resolve = (name: string) => Promise<string | undefined>

@@ -3,7 +3,7 @@
  * Runs on: main. Touches: the probes.
  */
 import { type BrokerConfig, memoryBoundBytes } from '#core/base/config/broker-config.js'
-import { isLoopbackAddress } from '#core/frontend/connections/addresses.js'
+import { isLoopbackAddress } from '#core/frontend/auth/addresses.js'
 import { exposureOf, whyPreferWs } from '#src/broker/gateway/front-end-rule.js'
 import { bytesText, countText } from '#core/base/text/quantities.js'
 import { fail, type Finding, ok, warn } from './finding.js'

@@ -2,7 +2,7 @@
  * Explains why Node.js could not open or keep a connection, and what the program should change.
  * Runs on: main thread of clients. Touches: nothing.
  */
-import { isLoopbackAddress } from '#core/frontend/connections/addresses.js'
+import { isLoopbackAddress } from '#core/frontend/auth/addresses.js'
 import type { ConnectionCause } from './platform.js'
 
 type Cause = ConnectionCause

@@ -3,7 +3,7 @@
  * Runs on: main. Touches: nothing.
  */
 import { brokerConfigOf } from '#core/base/config/broker-config.js'
-import { isLoopbackAddress } from '#core/frontend/connections/addresses.js'
+import { isLoopbackAddress } from '#core/frontend/auth/addresses.js'
 import { addressText } from '#core/frontend/workers/advertised.js'
 import type { Conversion } from './conversion.js'
 

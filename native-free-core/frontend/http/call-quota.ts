@@ -2,11 +2,11 @@
  * Slows an HTTP request or a gRPC call down: before it starts, and between the pieces of a long body or answer.
  * Runs on: main. Touches: the call's buckets.
  */
-import type { Headers } from '../http/call.js'
-import { requestEnded } from '../http/request-body.js'
-import type { Allowance } from './allowance.js'
-import { ClientQuota, type QuotaClient, type WorkKind } from './client-quota.js'
-import type { Quotas } from './quotas.js'
+import type { Headers } from './call.js'
+import { requestEnded } from './request-body.js'
+import type { Allowance } from '../quotas/allowance.js'
+import { ClientQuota, type QuotaClient, type WorkKind } from '../quotas/client-quota.js'
+import type { Quotas } from '../quotas/quotas.js'
 
 export class CallQuota extends ClientQuota {
   readonly kind: WorkKind
