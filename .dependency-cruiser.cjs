@@ -8,15 +8,23 @@ const forConsole = '^(native-free-core|src/client|console)/|^node_modules/(fflat
 /** Lowest first. */
 const coreLayers = ['base', 'wire', 'storage', 'cluster', 'threads', 'coordinators', 'archive', 'client', 'frontend']
 const srcLayers = ['terminal', 'client', 'broker', 'tools', 'operator', 'cli']
+const frontEndLayers = [
+  'event-loop cluster-access tracing auth connections fair shards requests validation quotas workers compression',
+  'groups transactions reads keys streams figures schemas oidc audit admission access operations http forwarding',
+  'router front-end-services',
+].flatMap((line) => line.split(' '))
 
-/** One rule for each layer: it imports no layer above it, not even a type. */
-function layerRules(folder, layers) {
+/** A layer is a folder or a single file. */
+const pathOf = (folder, layers) => `^${folder}/(${layers.join('|')})(/|\\.ts$)`
+
+/** One rule for each layer: it imports no layer above it, not even a type. `to` can narrow that. */
+function layerRules(folder, layers, to = {}) {
   return layers.slice(0, -1).map((layer, index) => ({
     name: `${layer}-imports-point-down`,
     comment: `The layers of ${folder}, lowest first: ${layers.join(', ')}. Move what both need to the lower one.`,
     severity: 'error',
-    from: { path: `^${folder}/${layer}/` },
-    to: { path: `^${folder}/(${layers.slice(index + 1).join('|')})/` },
+    from: { path: pathOf(folder, [layer]) },
+    to: { path: pathOf(folder, layers.slice(index + 1)), ...to },
   }))
 }
 
@@ -24,6 +32,15 @@ module.exports = {
   forbidden: [
     ...layerRules('native-free-core', coreLayers),
     ...layerRules('src', srcLayers),
+    // Handlers in every folder get the front end's services as an argument, so they must be able to name its types.
+    ...layerRules('native-free-core/frontend', frontEndLayers, { dependencyTypesNot: ['type-only'] }),
+    {
+      name: 'frontend-folders-have-a-place',
+      comment: 'Add a new folder of the front end to frontEndLayers, and to its README.',
+      severity: 'error',
+      from: {},
+      to: { path: '^native-free-core/frontend/', pathNot: pathOf('native-free-core/frontend', frontEndLayers) },
+    },
     {
       name: 'core-is-alone',
       comment: 'The core runs in every thread and in browsers: it imports nothing but itself.',

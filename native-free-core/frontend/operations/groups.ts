@@ -21,7 +21,7 @@ import type { FrontEndServices } from '../front-end-services.js'
 import { integer, type JsonFields, optional, partition, string, topic, u32 } from '../requests/json-rules.js'
 import { lagOf } from '../groups/group-lag.js'
 import { listPage } from '../groups/group-list.js'
-import { unauthorizedOffsets } from '../groups/offset-checks.js'
+import { unauthorizedOffsets } from '../admission/offset-checks.js'
 import type { Operation } from './operation.js'
 import { checkLogEnds } from '../admission/commit-rules.js'
 

@@ -6,7 +6,7 @@ import { encodeUtf8 } from '#core/base/bytes/utf8.js'
 import * as codecs from '#core/wire/protocol/codecs.generated.js'
 import * as inspection from '../transactions/inspection.js'
 import { audited } from '../auth/audit.js'
-import { checkOffsets } from '../groups/offset-checks.js'
+import { checkOffsets } from '../admission/offset-checks.js'
 import { type Operation, writeNothing } from './operation.js'
 
 export const initTransactions: Operation<codecs.InitTransactionsRequest, codecs.InitTransactionsResponse> = {

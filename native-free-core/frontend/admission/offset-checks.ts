@@ -8,7 +8,7 @@ import type * as codecs from '#core/wire/protocol/codecs.generated.js'
 import { rowOf } from '../auth/authorize.js'
 import type { Caller } from '../requests/caller.js'
 import type { FrontEndServices } from '../front-end-services.js'
-import { checkLogEnds } from '../admission/commit-rules.js'
+import { checkLogEnds } from './commit-rules.js'
 
 const subscribeRow = rowOf('Subscribe')
 
