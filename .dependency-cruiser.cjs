@@ -3,7 +3,7 @@
  * seen.
  */
 const folders = ['native-free-core', 'workers', 'src', 'console', 'test', 'bench', 'examples']
-const forConsole = '^(native-free-core|src/client|console)/|^node_modules/(fflate|oauth4webapi|preact|@preact|uplot)/'
+const forConsole = '^(native-free-core|src/client|console)/|^node_modules/(fflate|oauth4webapi|preact|@preact)/'
 
 /** Lowest first. */
 const coreLayers = ['base', 'wire', 'storage', 'cluster', 'threads', 'coordinators', 'archive', 'client', 'frontend']
@@ -88,7 +88,7 @@ module.exports = {
       comment: 'Benchmarks choose what to show; src/tools/plot draws it.',
       severity: 'error',
       from: { path: '^bench/' },
-      to: { path: '^src/tools/bench/(plot/markup\\.ts$|slo/html/)' },
+      to: { path: '^src/tools/(plot/markup\\.ts$|bench/slo/html/)' },
     },
     {
       name: 'engine-without-tests',
@@ -115,7 +115,7 @@ module.exports = {
         pathNot: [
           '^node_modules/(@marcbachmann/cel-js|@peculiar/x509|fastest-validator|re2js|reflect-metadata|yaml)/',
           '^node_modules/(@bufbuild/protobuf|@kubernetes/client-node|@opentelemetry|jose)/',
-          '^node_modules/(@cfworker/json-schema|avsc|protobufjs)/',
+          '^node_modules/(@cfworker/json-schema|protobufjs)/',
         ],
       },
     },
