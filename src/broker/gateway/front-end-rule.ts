@@ -2,9 +2,10 @@
  * Decides when `frontEnd: auto` prefers `ws` to uWebSockets.js, even though a matching binary exists.
  * Runs on: main. Touches: nothing.
  *
- * uWebSockets.js is faster, but its binary is from June 2023: it contains an unpatched TLS library, and nobody can
- * rebuild it from public sources. It also hands over whole frames only, so a client that has not authenticated can make
- * the broker hold up to `maxFrameBytes`. Neither matters where only local programs connect that may do everything.
+ * uWebSockets.js leads in reads and streams, though not in producing small records. Its binary is from June 2023: it
+ * contains an unpatched TLS library, and nobody can rebuild it from public sources. It also hands over whole frames
+ * only, so a client that has not authenticated can make the broker hold up to `maxFrameBytes`. Neither matters where
+ * only local programs connect that may do everything.
  */
 import type { BrokerConfig } from '#core/base/config/broker-config.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
