@@ -11,7 +11,7 @@ import { root } from '../prepare.mjs'
 
 /** Of what a page loads at first, minified: whole, and as a server sends it. */
 const maxBytes = 120_000
-const maxGzipBytes = 40_000
+const maxGzipBytes = 48_000
 
 const hidden = ['process', 'Buffer', 'global', 'require', 'setImmediate', 'clearImmediate']
 

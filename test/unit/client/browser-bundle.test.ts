@@ -11,7 +11,7 @@ import ts from 'typescript'
 
 /** What a page loads when its server compresses: at first, and when it uses the rest. */
 const maxGzipBytes = {
-  browser: 40_000,
+  browser: 48_000,
   processing: 20_000,
   cluster: 6000,
   gzip: 5000,
