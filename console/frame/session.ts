@@ -128,9 +128,10 @@ async function welcome(opened: Client, isCurrent: () => boolean): Promise<void> 
 
 function ended(error: StreamBusError): void {
   const { name, message } = error
-  const failure = error.reason === 'PROVIDER_TOKEN_EXPIRED' ? refreshFailure.peek() : undefined
+  const isInOutage = error.reason === 'EXPIRED_IN_OUTAGE'
+  const failure = isInOutage || error.reason === 'PROVIDER_TOKEN_EXPIRED' ? refreshFailure.peek() : undefined
   // The broker postpones a sign-in with the error code of a lost connection.
-  const postponement = error.reason === 'SIGN_IN_POSTPONED' ? error.subject : undefined
+  const postponement = isInOutage || error.reason === 'SIGN_IN_POSTPONED' ? error.subject : undefined
   const reason = failure?.reason ?? postponement ?? message
   if (failure === undefined ? postponement !== undefined : !failure.isFinal) retryAs({ kind: 'postponed', reason })
   else if (failure !== undefined || name === 'AUTHENTICATION_REQUIRED' || name === 'SASL_AUTHENTICATION_FAILED') {

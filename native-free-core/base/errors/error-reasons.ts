@@ -12,6 +12,8 @@ export type ErrorReason =
   | 'ABOVE_QUOTA'
   /** A batch is too large for the broker, whatever the topic allows. */
   | 'BROKER_LIMIT'
+  /** Like SIGN_IN_POSTPONED, because the token has expired while its provider is down. */
+  | 'EXPIRED_IN_OUTAGE'
   /** The stored groups can't be read. The subject is the number of their partition of __consumer_offsets. */
   | 'GROUPS_DAMAGED'
   /** Only the broker may create, change or delete this topic. */

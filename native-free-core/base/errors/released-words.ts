@@ -19,6 +19,7 @@ const rows: readonly (readonly [ErrorName, RegExp, ErrorReason])[] = [
   ['SASL_AUTHENTICATION_FAILED', /is disabled/, 'USER_DISABLED'],
   ['SASL_AUTHENTICATION_FAILED', /oidcIssuers is not set|token is not accepted: /, 'PROVIDER_TOKEN_REFUSED'],
   ['SASL_AUTHENTICATION_FAILED', /the token expired/, 'PROVIDER_TOKEN_EXPIRED'],
+  ['NETWORK_EXCEPTION', /possible at present: (the token expired.*)/, 'EXPIRED_IN_OUTAGE'],
   ['NETWORK_EXCEPTION', /signing in isn't possible at present: (.*)/, 'SIGN_IN_POSTPONED'],
   ['NETWORK_EXCEPTION', /does not answer "(.*)"/, 'UNKNOWN_CALL'],
 ]

@@ -18,7 +18,7 @@ import { groupsOf, nameOf, rightsOf, rolesOf, whyNoGroups } from './identity-cla
 import { IssuerKeys } from './issuer-keys.js'
 import { type IssuerSettings, issuerSettingsOf } from './issuer-settings.js'
 import type { Claims, OidcHost } from './oidc-platform.js'
-import { expired, postponed, quoted, refused } from './refusals.js'
+import { expired, expiredInOutage, postponed, quoted, refused } from './refusals.js'
 import { VerdictCache } from './verdict-cache.js'
 import { type DecodedToken, verifyToken } from './verify-token.js'
 
@@ -205,8 +205,7 @@ export class OidcProvider implements IdentityProvider {
     const { keys } = issuer
     if (this.isExcused(issuer, expiresAtMs) && !keys.isDown && keys.fetchedTimeMs < expiresAtMs) await keys.refresh()
     if (!this.isExcused(issuer, expiresAtMs)) return expired(expiresAtMs)
-    const error = expired(expiresAtMs, recentOutage)
-    return keys.isDown ? postponed(`${error.message}, and its issuer is down`) : error
+    return keys.isDown ? expiredInOutage(expiresAtMs) : expired(expiresAtMs, recentOutage)
   }
 
   private decode(text: string): DecodedToken | undefined {

@@ -26,6 +26,12 @@ export function postponed(why: string): StreamBusError {
   return withReason(error, { reason: 'SIGN_IN_POSTPONED', subject: why })
 }
 
+/** The client can't get a new token now, so it should try again. */
+export function expiredInOutage(expiresAtMs: number): StreamBusError {
+  const why = `${expired(expiresAtMs).message}, and its issuer is down`
+  return withReason(postponed(why), { reason: 'EXPIRED_IN_OUTAGE', subject: why })
+}
+
 export function timeText(timeMs: number): string {
   return new Date(timeMs).toJSON() ?? 'an impossible time'
 }

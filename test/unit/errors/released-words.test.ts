@@ -24,7 +24,7 @@ import { refuseProviderToken } from '#core/frontend/auth/read-ticket.js'
 import { TokenTable } from '#core/frontend/auth/token-table.js'
 import type { Meter } from '#core/frontend/fair/account.js'
 import { answerOf, errorAnswer, errorInAnswer } from '#core/frontend/forwarding/message.js'
-import { expired, postponed, refused } from '#core/frontend/oidc/refusals.js'
+import { expired, expiredInOutage, postponed, refused } from '#core/frontend/oidc/refusals.js'
 import { Allowance } from '#core/frontend/quotas/allowance.js'
 import type { Bucket } from '#core/frontend/quotas/bucket.js'
 import { batchTooLarge } from '#core/frontend/requests/batch-size.js'
@@ -119,6 +119,7 @@ const realErrors: Readonly<Record<string, () => StreamBusError | Promise<StreamB
     thrownBy(() => refuseProviderToken(`ey.${Buffer.from('{"aud":"a"}').toString('base64url')}.`, ticketCrypto)),
   'expired token': () => expired(0),
   'postponed sign-in': () => postponed('the provider is down'),
+  'expiry in an outage': () => expiredInOutage(0),
   'unknown call': () => unknownCall(),
 }
 
