@@ -10,7 +10,7 @@ export class Poller {
   /** Resolves after `close`, when the last round has ended. */
   readonly closed: Promise<void>
   private isOpen = true
-  private news = ''
+  private state = ''
   private wake: () => void = () => undefined
 
   /** `round` returns the time until the next one. */
@@ -18,10 +18,10 @@ export class Poller {
     this.closed = this.run(round, warn)
   }
 
-  /** Starts the next round early if `news` differs from the last call. */
-  notify(news: string): void {
-    if (news === this.news) return
-    this.news = news
+  /** Starts the next round early if `state` differs from the last call. */
+  notify(state: string): void {
+    if (state === this.state) return
+    this.state = state
     this.wake()
   }
 

@@ -37,7 +37,7 @@ export function conditionIn({ status }: Resource, type: Condition['type']): Cond
 }
 
 /** Whether two messages differ in more than a duration or a count. */
-export function isOtherNews(one: Notice | undefined, other: Notice): boolean {
+export function isDifferentNotice(one: Notice | undefined, other: Notice): boolean {
   const gistOf = ({ reason, message }: Notice): string => reason + message.replace(/ \d[\d.,]* ?[\w%]+/g, '')
   return one === undefined || gistOf(one) !== gistOf(other)
 }
@@ -89,7 +89,8 @@ export class Reporter {
   async setReadiness(resource: Resource, notice: Notice, fields: object = {}): Promise<void> {
     const ready = conditionOf('Ready', notice.reason === 'Ready', notice)
     await this.setStatus(resource, fields, [ready])
-    if (notice.isWarning && isOtherNews(conditionIn(resource, 'Ready'), ready)) await this.announce(resource, notice)
+    if (notice.isWarning && isDifferentNotice(conditionIn(resource, 'Ready'), ready))
+      await this.announce(resource, notice)
   }
 }
 

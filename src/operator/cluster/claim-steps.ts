@@ -3,11 +3,11 @@
  * Runs on: the operator. Touches: nothing.
  */
 import { amountOf } from '../resources.js'
-import type { Legacy, Observation, Step } from './observation.js'
+import type { KeptStatus, Observation, Step } from './observation.js'
 
 /** Without this, deleting a cluster and applying it again would upgrade it to the operator's image. */
-export function legacyStep({ cluster, claims }: Observation): Step | undefined {
-  const status = claims.find(({ legacy, isEnding }) => legacy.image !== undefined && !isEnding)?.legacy
+export function keptStatusStep({ cluster, claims }: Observation): Step | undefined {
+  const status = claims.find(({ keptStatus, isEnding }) => keptStatus.image !== undefined && !isEnding)?.keptStatus
   if (status === undefined || cluster.status?.image !== undefined) return undefined
   const message = `Found the volumes of an earlier cluster, which ran ${status.image}.`
   return { reason: 'Resuming', message, action: { type: 'record', status } }
@@ -16,9 +16,9 @@ export function legacyStep({ cluster, claims }: Observation): Step | undefined {
 /** This comes before all else, because a stopped or stuck cluster can be deleted too. */
 export function markStep({ cluster, claims: all }: Observation): Step | undefined {
   const isOwned = cluster.spec.storage.deletionPolicy === 'Delete'
-  const textOf = ({ image, settings = [] }: Legacy = {}): string => JSON.stringify([image, settings])
+  const textOf = ({ image, settings = [] }: KeptStatus = {}): string => JSON.stringify([image, settings])
   const claims = all.filter(
-    (one) => !one.isEnding && (one.isOwned !== isOwned || textOf(one.legacy) !== textOf(cluster.status)),
+    (one) => !one.isEnding && (one.isOwned !== isOwned || textOf(one.keptStatus) !== textOf(cluster.status)),
   )
   if (claims.length === 0) return undefined
   const message = `Updating ${claims.map(({ name }) => name).join(', ')}.`
@@ -38,7 +38,7 @@ export function deletedClaimStep({ claims, pods }: Observation): Step | undefine
   return undefined
 }
 
-/** This needs no calm, because a full disk may be what keeps the cluster from it. */
+/** This doesn't wait for a stable cluster, because a full disk may be what makes it unstable. */
 export function volumeStep({ cluster, claims }: Observation): Step | undefined {
   const { brokers, storage } = cluster.spec
   const isSmall = (size: string | undefined): boolean => size !== undefined && amountOf(size) < amountOf(storage.size)

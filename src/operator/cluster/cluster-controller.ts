@@ -2,10 +2,10 @@
  * One round for one cluster: observe, choose a step, perform it, and report.
  * Runs on: the operator. Touches: the API server, the brokers.
  */
-import { conditionIn, type Context, isOtherNews, messageOf, type Notice } from '../reporter.js'
+import { conditionIn, type Context, isDifferentNotice, messageOf, type Notice } from '../reporter.js'
 import type { Cluster } from '../resources.js'
 import { BrokerLink, type Session } from './broker-link.js'
-import { trustedView } from './calm.js'
+import { trustedView } from './stability.js'
 import { nextStep } from './next-step.js'
 import type { Observation, Step } from './observation.js'
 import { observe } from './observe.js'
@@ -47,11 +47,11 @@ export class ClusterController {
       return restingMs
     }
     const image = cluster.spec.image ?? cluster.status?.image ?? this.defaultImage
-    const { seen, step } = await this.advance(cluster, image)
-    this.access = this.accessTo(cluster, seen, step)
-    const conditions = conditionsOf(step, seen)
+    const { observation, step } = await this.advance(cluster, image)
+    this.access = this.accessTo(cluster, observation, step)
+    const conditions = conditionsOf(step, observation)
     const pauseMs = await this.announce(cluster, step)
-    await this.context.reporter.setStatus(cluster, seen ? statusOf(seen, image) : {}, conditions)
+    await this.context.reporter.setStatus(cluster, observation ? statusOf(observation, image) : {}, conditions)
     return pauseMs
   }
 
@@ -59,33 +59,35 @@ export class ClusterController {
     this.link.close()
   }
 
-  private async advance(cluster: Cluster, image: string): Promise<{ seen?: Observation; step: Step }> {
+  private async advance(cluster: Cluster, image: string): Promise<{ observation?: Observation; step: Step }> {
     if (cluster.spec.paused) {
       return { step: { reason: 'Paused', message: 'The operator leaves this cluster alone while spec.paused is set.' } }
     }
-    const seen = await observe(this.context, { link: this.link, specs: this.specs }, cluster, image).catch(messageOf)
-    if (typeof seen === 'string') return { step: { reason: 'Failing', message: seen, isWarning: true } }
-    const step = nextStep(seen)
+    const observation = await observe(this.context, { link: this.link, specs: this.specs }, cluster, image).catch(
+      messageOf,
+    )
+    if (typeof observation === 'string') return { step: { reason: 'Failing', message: observation, isWarning: true } }
+    const step = nextStep(observation)
     try {
       const performer = new Performer(this.context.kubernetes, cluster, this.link.session?.client)
       if (step.action !== undefined) await performer.perform(step.action)
       if (step.action?.type === 'apply') this.specs.clear()
-      return { seen, step }
+      return { observation, step }
     } catch (error) {
-      if (error instanceof NotYet) return { seen, step: { reason: step.reason, message: error.message } }
+      if (error instanceof NotYet) return { observation, step: { reason: step.reason, message: error.message } }
       const message = `${step.message.replace(/\.$/, '')} failed: ${inSpecTerms(messageOf(error))}`
-      return { seen, step: { reason: 'Failing', message, isWarning: true } }
+      return { observation, step: { reason: 'Failing', message, isWarning: true } }
     }
   }
 
-  private accessTo(cluster: Cluster, seen: Observation | undefined, step: Step): Access | undefined {
+  private accessTo(cluster: Cluster, observation: Observation | undefined, step: Step): Access | undefined {
     const { session } = this.link
-    const view = seen && trustedView(seen)
-    if (seen && view && session && view.clusterId === cluster.status?.clusterId && !awaitsRestore(seen)) {
+    const view = observation && trustedView(observation)
+    if (observation && view && session && view.clusterId === cluster.status?.clusterId && !awaitsRestore(observation)) {
       return { ...session, cluster }
     }
     // An election or a lost connection must not make every topic and user unready.
-    if (!view && seen?.pods.some(({ state }) => state === 'ready')) return undefined
+    if (!view && observation?.pods.some(({ state }) => state === 'ready')) return undefined
     const why = isAtRest(step) ? `, which is ${step.reason.toLowerCase()}` : ''
     return { reason: 'WaitingForCluster', message: `Waiting for the cluster ${cluster.metadata.name}${why}.` }
   }
@@ -94,7 +96,7 @@ export class ClusterController {
   private async announce(cluster: Cluster, step: Step): Promise<number> {
     const nowMs = performance.now()
     const before = this.latest?.step ?? conditionIn(cluster, 'Ready')
-    const isNew = step.action ? before?.message !== step.message : isOtherNews(before, step)
+    const isNew = step.action ? before?.message !== step.message : isDifferentNotice(before, step)
     if (isNew || this.latest === undefined) this.latest = { step, sinceMs: nowMs, isAnnounced: !isNew }
     const isLong = nowMs - this.latest.sinceMs > longWaitMs
     if (!this.latest.isAnnounced && (step.action || step.isWarning || isAtRest(step) || isLong)) {

@@ -29,7 +29,10 @@ export function claimFactsOf(claim: Stored<'PersistentVolumeClaim'>): ClaimFacts
     capacity: claim.status?.capacity?.['storage'],
     isEnding: deletionTimestamp !== undefined,
     isOwned: ownerReferences.some(({ kind }) => kind === 'StreamBusCluster'),
-    legacy: { image: annotations?.[claimNotes.image], settings: annotations?.[claimNotes.settings]?.split(',') ?? [] },
+    keptStatus: {
+      image: annotations?.[claimNotes.image],
+      settings: annotations?.[claimNotes.settings]?.split(',') ?? [],
+    },
   }
 }
 

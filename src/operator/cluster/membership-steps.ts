@@ -5,7 +5,7 @@
  */
 import type { BrokerStatus, ClusterDocument } from '#core/cluster/status/cluster-document.js'
 import { idsBelow } from './addresses.js'
-import { trustedView, unrest } from './calm.js'
+import { trustedView, reasonToWait } from './stability.js'
 import type { Action, ClaimFacts, Observation, Step } from './observation.js'
 import { founderCount } from './settings.js'
 
@@ -29,9 +29,9 @@ export function startingReplicas({ claims }: Observation): number {
   return Math.max(founderCount, ...used.map(({ id }) => id + 1))
 }
 
-export function growStep(seen: Observation): Step | undefined {
-  const { replicas = 0, claims, cluster } = seen
-  const document = trustedView(seen)?.cluster
+export function growStep(observation: Observation): Step | undefined {
+  const { replicas = 0, claims, cluster } = observation
+  const document = trustedView(observation)?.cluster
   const isLeaving = ({ id, membership, isEnding }: ClaimFacts): boolean =>
     isEnding || (membership === 'retired' && !(document && holdsCopies(document, id)))
   // A pod must not start on the volume of a broker that was removed.
@@ -40,7 +40,8 @@ export function growStep(seen: Observation): Step | undefined {
     (document ? brokerIn(document, id) : membership) !== undefined
   // Volumes are placed one after the other, so that the brokers that stay after shrinking are spread over zones too.
   const unplaced = idsBelow(replicas).find((id) => !claims.some((claim) => claim.id === id && claim.capacity))
-  const next = replicas === 0 ? startingReplicas(seen) : Math.min(cluster.spec.brokers, (unplaced ?? replicas) + 1)
+  const next =
+    replicas === 0 ? startingReplicas(observation) : Math.min(cluster.spec.brokers, (unplaced ?? replicas) + 1)
   const wanted = Math.min(limit, Math.max(founderCount, next, ...claims.filter(isMember).map(({ id }) => id + 1)))
   if (wanted > replicas) {
     return { reason: 'Growing', message: `Scaling to ${wanted} pods.`, action: { type: 'scale', replicas: wanted } }
@@ -51,21 +52,21 @@ export function growStep(seen: Observation): Step | undefined {
 }
 
 /** Gives a new broker its share of the copies, or takes a drain back. */
-export function addStep(seen: Observation): Step | undefined {
-  const document = trustedView(seen)?.cluster
+export function addStep(observation: Observation): Step | undefined {
+  const document = trustedView(observation)?.cluster
   if (document === undefined) return undefined
-  const claim = seen.claims.find(({ id, membership }) => {
-    const isWanted = id >= founderCount && id < seen.cluster.spec.brokers && brokerIn(document, id) !== undefined
+  const claim = observation.claims.find(({ id, membership }) => {
+    const isWanted = id >= founderCount && id < observation.cluster.spec.brokers && brokerIn(document, id) !== undefined
     if (!isWanted || membership === 'added') return false
-    return membership === 'draining' || unrest(seen) === undefined
+    return membership === 'draining' || reasonToWait(observation) === undefined
   })
   if (claim === undefined) return undefined
   return { reason: 'Growing', message: `Giving broker ${claim.id} its share.`, action: { type: 'add', claim } }
 }
 
-export function shrinkRefusal(seen: Observation): Step | undefined {
-  const { sets = [], moves = [] } = trustedView(seen)?.cluster ?? {}
-  const { brokers } = seen.cluster.spec
+export function shrinkRefusal(observation: Observation): Step | undefined {
+  const { sets = [], moves = [] } = trustedView(observation)?.cluster ?? {}
+  const { brokers } = observation.cluster.spec
   const counts = sets.map(({ setId, partitions, copies }) =>
     partitions === 0 ? 0 : (moves.find(({ what }) => what === `set ${setId}`)?.from ?? copies).length,
   )
@@ -76,12 +77,12 @@ export function shrinkRefusal(seen: Observation): Step | undefined {
 }
 
 /** All surplus brokers drain together, so that no copy moves twice. */
-export function drainStep(seen: Observation): Step | undefined {
-  const { replicas = 0, claims, cluster } = seen
-  const document = trustedView(seen)?.cluster
+export function drainStep(observation: Observation): Step | undefined {
+  const { replicas = 0, claims, cluster } = observation
+  const document = trustedView(observation)?.cluster
   const surplus = idsBelow(replicas).slice(cluster.spec.brokers)
   const id = surplus.at(-1)
-  if (document === undefined || id === undefined || shrinkRefusal(seen) !== undefined) return undefined
+  if (document === undefined || id === undefined || shrinkRefusal(observation) !== undefined) return undefined
   if (brokerIn(document, id) === undefined) {
     return shrinking(`Stopping broker ${id}, which never joined.`, { type: 'scale', replicas: id })
   }
@@ -96,13 +97,15 @@ export function drainStep(seen: Observation): Step | undefined {
     const message = `Waiting until broker ${id} is drained. It holds ${brokerIn(document, id)!.holds} partitions.`
     return { reason: 'Shrinking', message }
   }
-  return unrest(seen, surplus) ?? shrinking(`Broker ${id} holds nothing any more.`, { type: 'retire', claim })
+  return (
+    reasonToWait(observation, surplus) ?? shrinking(`Broker ${id} holds nothing any more.`, { type: 'retire', claim })
+  )
 }
 
 /** Only a claim that the operator has retired is ever deleted. Any other may hold the last copy of something. */
-export function leaveStep(seen: Observation): Step | undefined {
-  const { replicas = 0, claims, pods } = seen
-  const document = trustedView(seen)?.cluster
+export function leaveStep(observation: Observation): Step | undefined {
+  const { replicas = 0, claims, pods } = observation
+  const document = trustedView(observation)?.cluster
   const claim = claims.filter(({ membership, isEnding }) => membership === 'retired' && !isEnding).at(-1)
   if (document === undefined || claim === undefined || holdsCopies(document, claim.id)) return undefined
   const { id, name } = claim

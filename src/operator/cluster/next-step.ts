@@ -2,18 +2,18 @@
  * Chooses the one thing to do next for a cluster. It remembers nothing, so the operator can be killed at any time.
  * Runs on: the operator. Touches: nothing.
  */
-import { brokersBehind, trustedView, unrest } from './calm.js'
-import { deletedClaimStep, legacyStep, markStep, unboundClaimStep, volumeStep } from './claim-steps.js'
+import { brokersBehind, trustedView, reasonToWait } from './stability.js'
+import { deletedClaimStep, keptStatusStep, markStep, unboundClaimStep, volumeStep } from './claim-steps.js'
 import { addStep, drainStep, growStep, leaveStep, shrinkRefusal, startingReplicas } from './membership-steps.js'
 import type { Observation, Step } from './observation.js'
 import { awaitsRestore, backupStep, restoreStep } from './restore-steps.js'
 import { repairStep, rollStep } from './roll-steps.js'
 import { liveSettingsOf } from './settings.js'
 
-type Rule = (seen: Observation) => Step | undefined
+type Rule = (observation: Observation) => Step | undefined
 
 /** If one of these has a step, nothing else is considered. */
-const guards: readonly Rule[] = [legacyStep, markStep, identityStep, stopStep, budgetStep, objectsStep]
+const guards: readonly Rule[] = [keptStatusStep, markStep, identityStep, stopStep, budgetStep, objectsStep]
 
 /**
  * The first action wins, so that waiting for one thing doesn't hold up another. Each rule checks for itself that its
@@ -28,7 +28,7 @@ const rules: readonly Rule[] = [
   addStep,
   drainStep,
   rollStep,
-  unrest,
+  reasonToWait,
   restoreStep,
   settingsStep,
   volumeStep,
@@ -37,11 +37,14 @@ const rules: readonly Rule[] = [
   accessStep,
 ]
 
-export function nextStep(seen: Observation): Step {
-  const guard = guards.map((rule) => rule(seen)).find((step) => step !== undefined)
+export function nextStep(observation: Observation): Step {
+  const guard = guards.map((rule) => rule(observation)).find((step) => step !== undefined)
   if (guard !== undefined) return guard
-  const steps = rules.flatMap((rule) => rule(seen) ?? [])
-  const ready = { reason: 'Ready', message: `All ${seen.cluster.spec.brokers} brokers are up to date and in sync.` }
+  const steps = rules.flatMap((rule) => rule(observation) ?? [])
+  const ready = {
+    reason: 'Ready',
+    message: `All ${observation.cluster.spec.brokers} brokers are up to date and in sync.`,
+  }
   return steps.find(({ action }) => action) ?? steps.find(({ isWarning }) => isWarning) ?? steps[0] ?? ready
 }
 
@@ -59,29 +62,29 @@ function identityStep({ cluster, view }: Observation): Step | undefined {
   return { reason: 'OtherCluster', message, isWarning: true }
 }
 
-function stopStep(seen: Observation): Step | undefined {
-  if (!seen.cluster.spec.stopped) return undefined
-  if (seen.replicas) {
+function stopStep(observation: Observation): Step | undefined {
+  if (!observation.cluster.spec.stopped) return undefined
+  if (observation.replicas) {
     const action = { type: 'scale', replicas: 0 } as const
-    return deletedClaimStep(seen) ?? { reason: 'Stopping', message: 'Stopping all brokers.', action }
+    return deletedClaimStep(observation) ?? { reason: 'Stopping', message: 'Stopping all brokers.', action }
   }
-  if (seen.pods.length > 0) return { reason: 'Stopping', message: 'Waiting for the brokers to stop.' }
+  if (observation.pods.length > 0) return { reason: 'Stopping', message: 'Waiting for the brokers to stop.' }
   return { reason: 'Stopped', message: 'All brokers have stopped. To start them, remove spec.stopped.' }
 }
 
 /** Kubernetes counts the pods that aren't ready by itself. It can't see one that is ready, but behind. */
-function budgetStep(seen: Observation): Step | undefined {
-  const document = trustedView(seen)?.cluster
-  if (document === undefined || seen.maxUnavailable === undefined) return undefined
-  const lagging = seen.pods.find(({ id, state }) => state === 'ready' && brokersBehind(document).includes(id))
+function budgetStep(observation: Observation): Step | undefined {
+  const document = trustedView(observation)?.cluster
+  if (document === undefined || observation.maxUnavailable === undefined) return undefined
+  const lagging = observation.pods.find(({ id, state }) => state === 'ready' && brokersBehind(document).includes(id))
   const maxUnavailable = lagging === undefined && !document.isRebalancing ? 1 : 0
-  if (maxUnavailable === seen.maxUnavailable) return undefined
+  if (maxUnavailable === observation.maxUnavailable) return undefined
   const message = maxUnavailable === 0 ? 'Allowing no eviction while copies catch up.' : 'Allowing one eviction again.'
   return { reason: 'AdjustingBudget', message, action: { type: 'setBudget', maxUnavailable } }
 }
 
-function objectsStep(seen: Observation): Step | undefined {
-  const { specFault, stale, surplus, replicas = startingReplicas(seen) } = seen
+function objectsStep(observation: Observation): Step | undefined {
+  const { specFault, stale, surplus, replicas = startingReplicas(observation) } = observation
   if (specFault !== undefined) return { reason: 'InvalidSpec', message: specFault, isWarning: true }
   if (stale.length > 0) {
     const message = `Applying ${stale.map(({ kind, metadata }) => `${kind} ${metadata.name}`).join(', ')}.`
@@ -92,15 +95,17 @@ function objectsStep(seen: Observation): Step | undefined {
     const message = `Deleting ${target.kind} ${target.metadata.name}.`
     return { reason: 'Applying', message, action: { type: 'delete', target } }
   }
-  return seen.isSetCurrent ? undefined : { reason: 'Applying', message: 'Waiting for Kubernetes to see the change.' }
+  return observation.isSetCurrent
+    ? undefined
+    : { reason: 'Applying', message: 'Waiting for Kubernetes to see the change.' }
 }
 
-function settingsStep(seen: Observation): Step | undefined {
-  const stored = trustedView(seen)?.settings
+function settingsStep(observation: Observation): Step | undefined {
+  const stored = trustedView(observation)?.settings
   // A restore needs a cluster that has no settings of its own.
-  if (stored === undefined || awaitsRestore(seen)) return undefined
-  const wanted = liveSettingsOf(seen.cluster.spec)
-  const ours = seen.cluster.status?.settings ?? []
+  if (stored === undefined || awaitsRestore(observation)) return undefined
+  const wanted = liveSettingsOf(observation.cluster.spec)
+  const ours = observation.cluster.status?.settings ?? []
   const changed = Object.entries(wanted).filter(([key, text]) => stored[key] !== text || !ours.includes(key))
   const unset = ours.filter((key) => !(key in wanted))
   if (changed.length + unset.length === 0) return undefined
@@ -108,8 +113,8 @@ function settingsStep(seen: Observation): Step | undefined {
   return { reason: 'Configuring', message, action: { type: 'configure', set: Object.fromEntries(changed), unset } }
 }
 
-function accessStep(seen: Observation): Step | undefined {
-  const { certificateFault, servicesWithoutAddress: services, podsWithOldCertificate: pods } = seen
+function accessStep(observation: Observation): Step | undefined {
+  const { certificateFault, servicesWithoutAddress: services, podsWithOldCertificate: pods } = observation
   if (certificateFault) return { reason: 'InvalidCertificate', message: certificateFault, isWarning: true }
   if (services.length > 0) {
     const message = `Waiting for a load balancer for ${services.join(', ')}. If you have none, use the type NodePort.`

@@ -26,7 +26,7 @@ export interface PodFacts {
 export type Membership = 'added' | 'draining' | 'retired'
 
 /** The part of the status that a cluster needs again when it is applied to kept volumes. */
-export type Legacy = Pick<ClusterStatus, 'image' | 'settings'>
+export type KeptStatus = Pick<ClusterStatus, 'image' | 'settings'>
 
 export interface ClaimFacts {
   readonly id: number
@@ -40,7 +40,7 @@ export interface ClaimFacts {
   readonly isEnding: boolean
   /** Kubernetes deletes it together with the cluster's resource. */
   readonly isOwned: boolean
-  readonly legacy: Legacy
+  readonly keptStatus: KeptStatus
 }
 
 /** One broker's answer. */
@@ -71,8 +71,8 @@ export interface Observation {
   readonly pods: readonly PodFacts[]
   readonly claims: readonly ClaimFacts[]
   readonly view: BrokerView | undefined
-  /** Why there is no view. */
-  readonly silence?: string | undefined
+  /** The error from asking a broker, if that is why there is no view. */
+  readonly viewError?: string | undefined
   readonly servicesWithoutAddress: readonly string[]
   readonly podsWithOldCertificate: readonly string[]
 }

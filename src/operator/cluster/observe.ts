@@ -15,7 +15,7 @@ import { namespaceIdsOf } from './pod-ids.js'
 import { specFault } from './settings.js'
 
 /** What lasts from one round to the next. Losing it is harmless. */
-export interface Watch {
+export interface ObserverState {
   readonly link: BrokerLink
   /** Each object's spec as it was first seen, by uid. Clear it after an apply. */
   readonly specs: Map<string, string>
@@ -23,7 +23,7 @@ export interface Watch {
 
 export async function observe(
   context: Context,
-  { link, specs }: Watch,
+  { link, specs }: ObserverState,
   cluster: Cluster,
   image: string,
 ): Promise<Observation> {
@@ -57,28 +57,31 @@ export async function observe(
   const namespaceIds = await namespaceIdsOf(kubernetes, cluster, set)
   const wanted = manifestsOf(cluster, { image, backupDigest: backup.digest, namespaceIds }, set)
   const intact = [...sets, ...budgets, ...policies, ...services].filter((one) => isOwn(one) && !hasDrifted(one, specs))
-  const twinOf = ({ kind, metadata }: Named, among: readonly Named[]): Named | undefined =>
+  const counterpartOf = ({ kind, metadata }: Named, among: readonly Named[]): Named | undefined =>
     among.find((other) => other.kind === kind && other.metadata.name === metadata.name)
   const hashOf = (object: Named | undefined): string | undefined => object?.metadata.annotations?.[hashAnnotation]
   return {
     cluster,
     specFault: specFault(cluster) ?? backup.fault,
     certificateFault: credentials.fault,
-    stale: wanted.filter((manifest) => hashOf(twinOf(manifest, intact)) !== hashOf(manifest)),
-    surplus: services.filter((one) => isOwn(one) && !twinOf(one, wanted) && !one.metadata.deletionTimestamp),
+    stale: wanted.filter((manifest) => hashOf(counterpartOf(manifest, intact)) !== hashOf(manifest)),
+    surplus: services.filter((one) => isOwn(one) && !counterpartOf(one, wanted) && !one.metadata.deletionTimestamp),
     replicas,
     isSetCurrent: set?.status?.observedGeneration === set?.metadata.generation,
     maxUnavailable: budget && Number(budget.spec?.maxUnavailable),
     pods,
     claims: numbered(allClaims, `data-${name}`).map(claimFactsOf),
-    ...(typeof answer === 'string' ? { view: undefined, silence: answer } : { view: answer }),
+    ...(typeof answer === 'string' ? { view: undefined, viewError: answer } : { view: answer }),
     servicesWithoutAddress: balanced.filter((one) => addressesOf(one).length === 0).map((one) => one.metadata.name),
     podsWithOldCertificate: await link.podsWithOldCertificate(cluster, credentials, pods),
   }
 }
 
 /** Whether someone has edited the object, apart from the fields that other steps keep right. */
-function hasDrifted({ metadata, spec }: Stored<Kind> & { readonly spec?: object }, specs: Watch['specs']): boolean {
+function hasDrifted(
+  { metadata, spec }: Stored<Kind> & { readonly spec?: object },
+  specs: ObserverState['specs'],
+): boolean {
   const text = JSON.stringify({ ...spec, replicas: 0, maxUnavailable: 0 })
   if (!specs.has(metadata.uid)) specs.set(metadata.uid, text)
   return specs.get(metadata.uid) !== text

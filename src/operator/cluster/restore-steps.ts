@@ -4,7 +4,7 @@
  */
 import { bytesText } from '#core/base/text/quantities.js'
 import type { RestoreStatus } from '../resources.js'
-import { trustedView, unrest } from './calm.js'
+import { trustedView, reasonToWait } from './stability.js'
 import type { Observation, Step } from './observation.js'
 import { inSpecTerms } from './settings.js'
 
@@ -16,22 +16,22 @@ function isAsked({ cluster: { spec, status } }: Observation): boolean {
  * Topics, users and settings wait meanwhile, because they would be in the way of those in the backup. A new cluster
  * also waits until the archive is its own, so that spec.restore can still be added.
  */
-export function awaitsRestore(seen: Observation): boolean {
-  const { archive, topics } = seen.view ?? {}
-  return isAsked(seen) || (topics === 0 && archive !== undefined && archive.newest === undefined)
+export function awaitsRestore(observation: Observation): boolean {
+  const { archive, topics } = observation.view ?? {}
+  return isAsked(observation) || (topics === 0 && archive !== undefined && archive.newest === undefined)
 }
 
-export function restoreStep(seen: Observation): Step | undefined {
-  const { archive, topics = 0 } = trustedView(seen) ?? {}
+export function restoreStep(observation: Observation): Step | undefined {
+  const { archive, topics = 0 } = trustedView(observation) ?? {}
   if (archive === undefined) return undefined
   if (archive.restore !== undefined) {
     const { doneBytes, totalBytes } = archive.restore
     return { reason: 'Restoring', message: `Restored ${bytesText(doneBytes)} of ${bytesText(totalBytes)}.` }
   }
-  const { spec, status } = seen.cluster
+  const { spec, status } = observation.cluster
   const ownsArchive = archive.newest !== undefined
   const isTakeOver = spec.restore?.from === undefined
-  if (!isAsked(seen) || (!ownsArchive && !isTakeOver)) return undefined
+  if (!isAsked(observation) || (!ownsArchive && !isTakeOver)) return undefined
 
   const requested = status?.restore
   if (ownsArchive && requested !== undefined && topics >= (requested.topics ?? 0)) {
@@ -47,17 +47,19 @@ export function restoreStep(seen: Observation): Step | undefined {
     return { reason: 'NoBackup', message, isWarning: true }
   }
   const message = `Restoring from ${spec.restore?.from ?? archive.url}.`
-  return unrest(seen) ?? { reason: 'Restoring', message, action: { type: 'restore' } }
+  return reasonToWait(observation) ?? { reason: 'Restoring', message, action: { type: 'restore' } }
 }
 
 function finished(restore: RestoreStatus, message: string): Step {
   return { reason: `Restore${restore.phase}`, message, action: { type: 'record', status: { restore } } }
 }
 
-export function backupStep(seen: Observation): Step | undefined {
-  const archive = trustedView(seen)?.archive
+export function backupStep(observation: Observation): Step | undefined {
+  const archive = trustedView(observation)?.archive
   // During a roll, the broker that should write the points may not have the setting yet.
-  const isChanging = seen.pods.some(({ isOutdated }) => isOutdated) || (unrest(seen) ?? restoreStep(seen)) !== undefined
+  const isChanging =
+    observation.pods.some(({ isOutdated }) => isOutdated) ||
+    (reasonToWait(observation) ?? restoreStep(observation)) !== undefined
   if (archive === undefined || isChanging) return undefined
   const problem = archive.problems.find(({ severity }) => severity === 'error' || archive.newest === undefined)
   if (problem === undefined) {

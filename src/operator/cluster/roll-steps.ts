@@ -2,7 +2,7 @@
  * The rules of `nextStep` that replace outdated pods.
  * Runs on: the operator. Touches: nothing.
  */
-import { trustedView, unrest, unrestOfBrokers } from './calm.js'
+import { trustedView, reasonToWait, reasonToWaitForBrokers } from './stability.js'
 import type { Observation, PodFacts, Step } from './observation.js'
 
 /** A broker that fails soon after its start then stops the roll, and clients have time to find it again. */
@@ -12,16 +12,16 @@ export const stuckMs = 60_000
 
 const hasStarted = ({ state }: PodFacts): boolean => state === 'started' || state === 'ready'
 
-export function rollStep(seen: Observation): Step | undefined {
-  const outdated = seen.pods.filter(({ isOutdated }) => isOutdated)
-  if (outdated.length === 0 || seen.claims.some(({ isEnding }) => isEnding)) return undefined
+export function rollStep(observation: Observation): Step | undefined {
+  const outdated = observation.pods.filter(({ isOutdated }) => isOutdated)
+  if (outdated.length === 0 || observation.claims.some(({ isEnding }) => isEnding)) return undefined
   const wait = (message: string): Step => ({
     reason: 'Rolling',
-    message: `${seen.replicas! - outdated.length} of ${seen.replicas} pods are replaced. ${message}`,
+    message: `${observation.replicas! - outdated.length} of ${observation.replicas} pods are replaced. ${message}`,
   })
-  const obstacle = unrest(seen)
+  const obstacle = reasonToWait(observation)
   if (obstacle !== undefined) return wait(obstacle.message)
-  const { brokers, sets, metadataLeader } = seen.view!.cluster
+  const { brokers, sets, metadataLeader } = observation.view!.cluster
   const young = brokers.find(({ forMs }) => forMs < minUptimeMs)
   if (young) return wait(`Waiting until broker ${young.brokerId} has run for ${minUptimeMs / 1000} s.`)
   const pod = outdated.filter(({ id }) => id !== metadataLeader).at(-1) ?? outdated[0]!
@@ -34,18 +34,18 @@ export function rollStep(seen: Observation): Step | undefined {
 }
 
 /** Replaces an outdated pod that isn't ready. That is how a wrong image or setting is corrected. */
-export function repairStep(seen: Observation): Step | undefined {
-  const { pods, claims, cluster, replicas = 0 } = seen
+export function repairStep(observation: Observation): Step | undefined {
+  const { pods, claims, cluster, replicas = 0 } = observation
   const remaining = pods.filter(({ id, isOutdated, state }) => id < replicas && isOutdated && state !== 'ending')
   const replaced = pods.filter(({ isOutdated }) => !isOutdated)
   const isReady = ({ state }: PodFacts): boolean => state === 'ready'
-  const isHopeless = ({ unreadyMs }: PodFacts): boolean =>
+  const isStuck = ({ unreadyMs }: PodFacts): boolean =>
     !pods.some(isReady) && (unreadyMs >= stuckMs || cluster.status?.clusterId === undefined)
   // A second pod gets a template only once it has worked. Without a majority, a start is all the proof there can be.
   const mayTry = (pod: PodFacts): boolean =>
-    remaining.length === replicas || replaced.some(isReady) || (isHopeless(pod) && replaced.some(hasStarted))
+    remaining.length === replicas || replaced.some(isReady) || (isStuck(pod) && replaced.some(hasStarted))
   const [pod] = remaining
-    .filter((one) => !isReady(one) && mayTry(one) && (isSpare(seen, one) ?? isHopeless(one)))
+    .filter((one) => !isReady(one) && mayTry(one) && (isSafeToStop(observation, one) ?? isStuck(one)))
     .filter((one) => !claims.some(({ id, isEnding }) => id === one.id && isEnding))
     .sort((one, other) => other.unreadyMs - one.unreadyMs)
   if (pod === undefined) return undefined
@@ -54,10 +54,13 @@ export function repairStep(seen: Observation): Step | undefined {
 }
 
 /** A running broker may be voting even if it isn't ready. Returns undefined without a trusted view. */
-function isSpare(seen: Observation, { id, state }: PodFacts): boolean | undefined {
+function isSafeToStop(observation: Observation, { id, state }: PodFacts): boolean | undefined {
   if (state === 'starting') return true
-  const brokers = trustedView(seen)?.cluster.brokers
+  const brokers = trustedView(observation)?.cluster.brokers
   if (brokers === undefined) return undefined
   if (!brokers.some((broker) => broker.brokerId === id && broker.state !== 'down')) return true
-  return seen.pods.filter(hasStarted).length === seen.replicas && unrestOfBrokers(seen, [id]) === undefined
+  return (
+    observation.pods.filter(hasStarted).length === observation.replicas &&
+    reasonToWaitForBrokers(observation, [id]) === undefined
+  )
 }

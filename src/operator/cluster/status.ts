@@ -6,16 +6,16 @@ import { archiveProblemsOf } from '#core/archive/archive-summary.js'
 import { conditionOf, type Notice } from '../reporter.js'
 import { amountOf, clusterLabel, type ClusterStatus, type Condition } from '../resources.js'
 import { serverOf } from './addresses.js'
-import { trustedView } from './calm.js'
+import { trustedView } from './stability.js'
 import type { Observation, Step } from './observation.js'
 import { inSpecTerms } from './settings.js'
 
 export const isAtRest = ({ reason }: Notice): boolean => ['Ready', 'Stopped', 'Paused'].includes(reason)
 
-export function statusOf(seen: Observation, image: string): ClusterStatus {
-  const { cluster, pods, claims, view } = seen
+export function statusOf(observation: Observation, image: string): ClusterStatus {
+  const { cluster, pods, claims, view } = observation
   const ready = pods.filter(({ state }) => state === 'ready')
-  const isApplied = seen.stale.length === 0 && seen.isSetCurrent
+  const isApplied = observation.stale.length === 0 && observation.isSetCurrent
   const isRolled = isApplied && ready.length > 0 && pods.every(({ isOutdated }) => !isOutdated)
   const bound = claims.filter(({ capacity }) => capacity !== undefined)
   const releases = new Set(view?.cluster.brokers.flatMap(({ release }) => release || []))
@@ -31,30 +31,30 @@ export function statusOf(seen: Observation, image: string): ClusterStatus {
 }
 
 /** Without an observation there is no Available, because nothing is known about it. */
-export function conditionsOf(step: Step, seen: Observation | undefined): Condition[] {
+export function conditionsOf(step: Step, observation: Observation | undefined): Condition[] {
   const isStuck = step.isWarning === true && step.action === undefined
-  const trouble = isStuck ? step : seen && problemOf(seen)
+  const trouble = isStuck ? step : observation && problemOf(observation)
   const isReady = step.reason === 'Ready'
   const conditions = [
     conditionOf('Ready', isReady, isReady && trouble ? { ...step, message: trouble.message } : step),
     conditionOf('Progressing', !isStuck && !isAtRest(step), { ...step, message: '' }),
     conditionOf('Degraded', trouble !== undefined, trouble ?? { reason: 'NoProblems', message: '' }),
   ]
-  if (seen === undefined) return conditions
-  const isServing = seen.pods.some(({ state }) => state === 'ready')
+  if (observation === undefined) return conditions
+  const isServing = observation.pods.some(({ state }) => state === 'ready')
   const reason = isServing ? 'Serving' : 'NoBrokerReady'
   return [...conditions, conditionOf('Available', isServing, { reason, message: '' })]
 }
 
-function problemOf(seen: Observation): Notice | undefined {
-  const { view, cluster } = seen
+function problemOf(observation: Observation): Notice | undefined {
+  const { view, cluster } = observation
   const isExpected = cluster.status?.clusterId !== undefined && !cluster.spec.stopped
   if (view === undefined) {
-    return isExpected ? { reason: 'NoAnswer', message: seen.silence ?? 'No broker is running.' } : undefined
+    return isExpected ? { reason: 'NoAnswer', message: observation.viewError ?? 'No broker is running.' } : undefined
   }
   const ofBrokers = view.cluster.problems.find(({ severity }) => severity !== 'note')
   const isTakingOver = cluster.spec.restore !== undefined && view.archive?.newest === undefined
-  const archive = isTakingOver ? undefined : trustedView(seen)?.archive
+  const archive = isTakingOver ? undefined : trustedView(observation)?.archive
   const problem = ofBrokers ?? (archive && archiveProblemsOf(archive, view.uptimeMs)[0])
   const reason = ofBrokers === undefined ? 'BackupFailing' : 'BrokerProblem'
   return problem && { reason, message: `${problem.what} ${inSpecTerms(problem.remedy)}` }

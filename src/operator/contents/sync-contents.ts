@@ -5,7 +5,7 @@
 import { ApiError } from '../kubernetes.js'
 import { type Context, messageOf, type Notice } from '../reporter.js'
 import type { Topic, User } from '../resources.js'
-import { conflictWith, nameInCluster, ownersOf } from './claimants.js'
+import { conflictWith, nameInCluster, ownersOf } from './owners.js'
 import type { TakeTurn } from './schedule.js'
 import { deleteTopic, releaseTopic, syncTopic } from './topics.js'
 import { type UserPlace, Users } from './users.js'

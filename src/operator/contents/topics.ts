@@ -10,7 +10,7 @@ import type { BrokerView } from '../cluster/observation.js'
 import type { Kubernetes } from '../kubernetes.js'
 import { conditionIn, type Context } from '../reporter.js'
 import { type Texts, textsOf, type Topic } from '../resources.js'
-import { nameInCluster } from './claimants.js'
+import { nameInCluster } from './owners.js'
 
 const finalizer = 'streambus.io/delete-topic'
 

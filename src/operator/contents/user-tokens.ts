@@ -10,7 +10,7 @@ import { ticketKeyOf } from '#src/client/sign-ticket.js'
 import type { Stored } from '../kubernetes.js'
 import type { Cluster, Texts, User } from '../resources.js'
 import { filesOf } from '../secrets.js'
-import { nameInCluster } from './claimants.js'
+import { nameInCluster } from './owners.js'
 
 const idPrefix = 'k8s-'
 const previousTokenMs = 86_400_000

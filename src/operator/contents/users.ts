@@ -13,7 +13,7 @@ import { loginFilesOf } from '../cluster/addresses.js'
 import { type Context, messageOf } from '../reporter.js'
 import { type Cluster, ownerReferenceTo, type User } from '../resources.js'
 import { storeSecret } from '../secrets.js'
-import { nameInCluster } from './claimants.js'
+import { nameInCluster } from './owners.js'
 import { rightChangesOf, type StoredRights } from './user-rights.js'
 import { isOurs, isSecretOf, planTokens, storedToken } from './user-tokens.js'
 

@@ -142,7 +142,7 @@ export class ModelCluster {
     const moving = members.filter(([, { holds, wants }]) => holds !== wants)
     const moves = moving.map(([id, { wants }]) => ({ what: 'a-0', from: [], to: wants ? [id] : [], progress: 0 }))
     const cluster = { metadataLeader: 2, brokers, sets, moves, problems: [], events: [] }
-    const claimDefaults = { requested: '10Gi', capacity: '10Gi', isEnding: false, isOwned: false, legacy: {} }
+    const claimDefaults = { requested: '10Gi', capacity: '10Gi', isEnding: false, isOwned: false, keptStatus: {} }
     return {
       cluster: clusterWith(this.spec, this.status),
       stale: [],

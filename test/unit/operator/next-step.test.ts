@@ -10,7 +10,7 @@ import { Random } from '../../../bench/support/random.js'
 import { ModelCluster, textOf } from './model-cluster.js'
 
 describe("the operator's next step", () => {
-  /** Sets the values at these paths in the observation of a calm cluster. */
+  /** Sets the values at these paths in the observation of a stable cluster. */
   function observed(changes: object, brokers = 3) {
     const seen = JSON.parse(JSON.stringify(new ModelCluster(brokers).observe()))
     const roots = { spec: seen.cluster.spec, status: seen.cluster.status, document: seen.view.cluster }
@@ -27,9 +27,9 @@ describe("the operator's next step", () => {
   const oldArchive = { 'view.topics': 0, 'view.archive': { problems: [{ what: 'x holds the archive of cluster y' }] } }
   const ownArchive = { 'view.archive': { problems: [], newest: {} } }
   const requested = { 'spec.restore': {}, 'status.restore': { phase: 'Requested', topics: 1 } }
-  const leftOver = { id: 3, requested: '1Gi', capacity: '1Gi', isOwned: false, legacy: {} }
+  const leftOver = { id: 3, requested: '1Gi', capacity: '1Gi', isOwned: false, keptStatus: {} }
   const situations: [string, object, string, number?][] = [
-    ['all is calm', {}, 'Ready'],
+    ['the cluster is stable', {}, 'Ready'],
     ['pods are outdated', rolling, 'evict 1'],
     ['a ready broker falls behind', lagging, 'setBudget'],
     ['a roll meets such a broker', { ...rolling, ...lagging, maxUnavailable: 0 }, 'Rolling'],
@@ -53,7 +53,7 @@ describe("the operator's next step", () => {
       { 'spec.stopped': true, replicas: 0, 'claims.0.isOwned': true },
       'markClaims',
     ],
-    ['kept volumes name their image', { 'claims.0.legacy.image': 'old' }, 'record'],
+    ['kept volumes name their image', { 'claims.0.keptStatus.image': 'old' }, 'record'],
     ['kept volumes outnumber the spec', { 'spec.brokers': 3, replicas: 0, pods: [], view: undefined }, 'scale 5', 5],
     ['a claim of no broker is left', { 'claims.3': leftOver }, 'Ready'],
     ['an election meets such a claim', { 'claims.3': leftOver, view: undefined }, 'WaitingForBrokers'],

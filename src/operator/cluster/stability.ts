@@ -11,18 +11,18 @@ export function trustedView({ view }: Observation): BrokerView | undefined {
   return view !== undefined && view.cluster.isCutOff !== true && view.cluster.metadataLeader >= 0 ? view : undefined
 }
 
-/** Returns what to wait for, or undefined if all is calm apart from the excused brokers. */
-export function unrest(seen: Observation, excused: readonly number[] = []): Step | undefined {
-  const ids = idsBelow(seen.replicas ?? 0).filter((id) => !excused.includes(id))
-  return unreadyPods(seen, ids) ?? unrestOfBrokers(seen, excused)
+/** Returns what to wait for, or undefined if the cluster is stable apart from the ignored brokers. */
+export function reasonToWait(observation: Observation, ignoredIds: readonly number[] = []): Step | undefined {
+  const ids = idsBelow(observation.replicas ?? 0).filter((id) => !ignoredIds.includes(id))
+  return reasonToWaitForPods(observation, ids) ?? reasonToWaitForBrokers(observation, ignoredIds)
 }
 
-/** The same by the brokers' word alone. */
-export function unrestOfBrokers(seen: Observation, excused: readonly number[]): Step | undefined {
-  const ids = idsBelow(seen.replicas ?? 0).filter((id) => !excused.includes(id))
-  const document = trustedView(seen)?.cluster
+/** Returns what to wait for, using only the brokers' status and ignoring the pods. */
+export function reasonToWaitForBrokers(observation: Observation, ignoredIds: readonly number[]): Step | undefined {
+  const ids = idsBelow(observation.replicas ?? 0).filter((id) => !ignoredIds.includes(id))
+  const document = trustedView(observation)?.cluster
   const wait = (message: string): Step => ({ reason: 'WaitingForBrokers', message })
-  if (document === undefined) return wait(`Waiting for a broker with a majority. ${seen.silence ?? ''}`.trim())
+  if (document === undefined) return wait(`Waiting for a broker with a majority. ${observation.viewError ?? ''}`.trim())
   const absent = ids.find((id) => !document.brokers.some(({ brokerId, state }) => brokerId === id && state !== 'down'))
   if (absent !== undefined) return wait(`Waiting until the other brokers reach broker ${absent}.`)
   const moving = document.moves.length + (document.waitingMoves ?? 0)
@@ -31,11 +31,11 @@ export function unrestOfBrokers(seen: Observation, excused: readonly number[]): 
     const progress = move === undefined ? '' : `: ${move.what} is at ${Math.floor(move.progress * 100)} %`
     return { reason: 'MovingCopies', message: `Waiting until copies have moved${progress}.` }
   }
-  const behind = brokersBehind(document).find((id) => !excused.includes(id))
+  const behind = brokersBehind(document).find((id) => !ignoredIds.includes(id))
   if (behind !== undefined) return wait(`Waiting until the copies on broker ${behind} are in sync.`)
-  // A set whose majority is excused can't have a leader.
+  // A set whose majority is ignored can't have a leader.
   const hasMajority = ({ copies }: ClusterDocument['sets'][number]): boolean =>
-    2 * copies.filter(({ brokerId }) => !excused.includes(brokerId)).length > copies.length
+    2 * copies.filter(({ brokerId }) => !ignoredIds.includes(brokerId)).length > copies.length
   const isElecting = document.sets.some((set) => set.leader < 0 && hasMajority(set))
   return isElecting ? wait('Waiting until every partition has a leader.') : undefined
 }
@@ -44,7 +44,7 @@ export function brokersBehind({ sets }: ClusterDocument): number[] {
   return sets.flatMap(({ copies }) => copies.filter(({ state }) => state !== 'in sync').map(({ brokerId }) => brokerId))
 }
 
-function unreadyPods({ pods, cluster, replicas = 0 }: Observation, ids: readonly number[]): Step | undefined {
+function reasonToWaitForPods({ pods, cluster, replicas = 0 }: Observation, ids: readonly number[]): Step | undefined {
   const { name } = cluster.metadata
   const wait = (message: string): Step => ({ reason: 'WaitingForPods', message })
   const namesOf = (some: readonly PodFacts[]): string => some.map((pod) => pod.name).join(', ')
