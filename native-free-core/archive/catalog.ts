@@ -125,11 +125,11 @@ export interface HeadRegion extends Pick<RegionImage, 'role' | 'term' | 'peerId'
 export interface StoredTable {
   readonly count: number
   readonly digest: string
-  /** The object with the list of rows. An empty table has none. */
+  /** The object with the table's entries. An empty table has none. */
   readonly name?: string
 }
 
-/** A table is absent if the cluster couldn't have such rows, which is not the same as having none. */
+/** A table is absent if the cluster couldn't have such entries, which is not the same as having none. */
 export type StoredTables = Readonly<Partial<Record<TableName | 'schemas', StoredTable>>>
 
 export interface PointHead extends Omit<PointRef, 'name'> {

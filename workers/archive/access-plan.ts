@@ -2,12 +2,12 @@
  * Decides whether a restore brings back users, ACLs, quotas and settings, and from which point.
  * Runs on: the archivist. Touches: the store (reads).
  *
- * An old point has credentials that were revoked since. So only a new cluster gets rows without asking, and it gets
- * the newest ones, whichever point its records come from.
+ * An old point has credentials that were revoked since. So only a new cluster gets access entries without asking,
+ * and it gets the newest ones, whichever point its records come from.
  */
 import type { PlannedAccess, RestoreRequest } from '#core/archive/archive-api.js'
 import { type StoredCatalog, summaryOf } from '#core/archive/catalog.js'
-import { isSettingAmong, machineSettings, ownSettings } from '#core/archive/copied-rows.js'
+import { isSettingAmong, machineSettings, ownSettings } from '#core/archive/access-entries.js'
 import { restoreCommand } from '#core/archive/restore-request.js'
 import type { RestoreJob } from '#core/cluster/metadata/archive-image.js'
 import { requireLevel } from '#core/cluster/metadata/feature-level.js'
@@ -39,8 +39,8 @@ export async function planAccess(
   const { access, topics, takeOver = false } = request
   const isAsked = access !== undefined
   const { head, name } = isAsked ? points.chosen : points.latest
-  const hasRows = tableNames.some((table) => head.tables?.[table]?.name !== undefined)
-  if (access === false || (!isAsked && (topics !== undefined || !hasRows))) return { notes: [] }
+  const hasEntries = tableNames.some((table) => head.tables?.[table]?.name !== undefined)
+  if (access === false || (!isAsked && (topics !== undefined || !hasEntries))) return { notes: [] }
   if (head.tables === undefined)
     throw refusal(`point ${head.number} is from a release without ${subject}`, 'Choose a later one')
   if (lacksLoginsFor(host, head)) {

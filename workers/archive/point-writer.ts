@@ -193,8 +193,8 @@ export class PointWriter {
     const first = { horizon: number, oldestMs: timeMs, horizonMs: timeMs - host.config.backupRetentionMs }
     const horizon = parent === undefined ? first : await this.horizon.next(parent, beforeMs)
     const schemas = await storeSchemas(host, this.archives.own.objects, parent)
-    const rows = await storeTables(host, this.archives.own.objects, parent)
-    const tables = schemas.table === undefined ? rows : { ...rows, schemas: schemas.table }
+    const access = await storeTables(host, this.archives.own.objects, parent)
+    const tables = schemas.table === undefined ? access : { ...access, schemas: schemas.table }
     const image = host.image()
     const topics = nextTopics(image, noted, round.results, source)
     const isWhole = schemas.isCurrent && this.isWhole(round, topics)

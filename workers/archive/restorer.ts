@@ -58,7 +58,7 @@ export class Restorer {
     const repository = this.archives.at(place)
     const catalog = await repository.catalog(job.point.name)
     if (job.isCreated !== true) return this.create(job, catalog, archiveRevision)
-    if (job.rows !== undefined) return this.restoreRows(job, job.rows, archiveRevision)
+    if (job.rows !== undefined) return this.restoreAccessEntries(job, job.rows, archiveRevision)
     const topics = host.image().topics.filter(({ archive }) => archive?.state === 'restoring')
     if (!(await this.isAdopted(topics))) return true
     const leaps = await this.leapsOf(job, catalog, topics, archiveRevision)
@@ -129,7 +129,7 @@ export class Restorer {
   }
 
   /** The topics exist by now, so restored users can't create them first. They open after the denials are back. */
-  private async restoreRows(
+  private async restoreAccessEntries(
     job: RestoreJob,
     rows: NonNullable<RestoreJob['rows']>,
     revision: number,

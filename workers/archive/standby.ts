@@ -1,14 +1,14 @@
 /**
  * A standby is a restore that doesn't finish. It applies each whole point of the primary up to the stable ends:
  *
- *   read the primary's newest whole point -> stage it -> note that -> follow its rows and topics -> fill
+ *   read the primary's newest whole point -> stage it -> note that -> follow access entries and topics -> fill
  *
  * A promotion finishes the staged point. The first copy reads the primary's archive directly, and can't be promoted.
  * Runs on: the archivist. Touches: both stores, the metadata, the archive workers of all brokers.
  */
 import type { ArchiveProblem } from '#core/archive/archive-api.js'
 import { type Catalog, type PointLink, refOf, type StoredCatalog, userTopicsOf } from '#core/archive/catalog.js'
-import { ownSettings } from '#core/archive/copied-rows.js'
+import { ownSettings } from '#core/archive/access-entries.js'
 import { longLeap } from '#core/archive/record-counts.js'
 import {
   claimedTerm,
@@ -44,7 +44,7 @@ const noLogins: ArchiveProblem = {
 
 export class Standby {
   /** Why it lacks users, ACLs, quotas or settings of the point that it has applied. */
-  rowProblems: readonly ArchiveProblem[] = []
+  accessProblems: readonly ArchiveProblem[] = []
   /** While the first copy or a promotion is under way, or filling fails. */
   outcome: FillOutcome | undefined
   /** The standby has everything that the primary had at this time. */
@@ -112,15 +112,15 @@ export class Standby {
           'docs/operating/regions.md',
       )
     }
-    await this.requireRows(staged.name, revision)
+    await this.requireAccessEntries(staged.name, revision)
     await changePlan(this.host, revision, { region: { ...region, change: 'promote' } })
     return true
   }
 
   /** After a planned switch, the other region would delete every setting that this one has refused. */
-  private async requireRows(name: string, revision: number): Promise<void> {
-    await this.followRows('staged', await this.archives.at('staged').catalog(name), revision, false)
-    if (this.rowProblems.every((problem) => problem === noLogins)) return
+  private async requireAccessEntries(name: string, revision: number): Promise<void> {
+    await this.followAccessEntries('staged', await this.archives.at('staged').catalog(name), revision, false)
+    if (this.accessProblems.every((problem) => problem === noLogins)) return
     const remedy =
       'Give both clusters the same release and configuration, or call the switch off with `streambus --server ' +
       'OTHER_REGION region promote --force`'
@@ -205,7 +205,7 @@ export class Standby {
   /** Fills for a few seconds, and returns whether that made progress. `outcome` is undefined once all is there. */
   private async apply(place: Place, catalog: StoredCatalog, revision: number, isLossy?: boolean): Promise<boolean> {
     const { host } = this
-    await this.followRows(place, catalog, revision, isLossy)
+    await this.followAccessEntries(place, catalog, revision, isLossy)
     const targets = await this.follow(catalog, revision, isLossy)
     const before = this.outcome?.progress.doneBytes
     const outcome = await fillOnce(host, catalog, { place, point: catalog.name, targets })
@@ -216,21 +216,26 @@ export class Standby {
 
   /**
    * A lasting failure holds up neither records nor a forced promotion, and the next point tries again. It stops a
-   * planned switch, after which the other region would follow these outdated rows.
+   * planned switch, after which the other region would follow these outdated access entries.
    */
-  private async followRows(place: Place, { head }: StoredCatalog, revision: number, isLossy?: boolean): Promise<void> {
+  private async followAccessEntries(
+    place: Place,
+    { head }: StoredCatalog,
+    revision: number,
+    isLossy?: boolean,
+  ): Promise<void> {
     try {
       const refused = await copyTables(this.host, this.archives.at(place).objects, head, ownSettings, revision)
       const schemas = `${head.tables?.schemas?.name} ${isLossy}`
       if (schemas !== this.followedSchemas)
         await followSchemas(this.host, this.archives.at(place).objects, head, isLossy === true)
       this.followedSchemas = schemas
-      this.rowProblems = lacksLoginsFor(this.host, head) ? [noLogins, ...refused] : refused
+      this.accessProblems = lacksLoginsFor(this.host, head) ? [noLogins, ...refused] : refused
     } catch (error) {
       if (StreamBusError.from(error).retriable || isLossy === false) throw error
       const problem = problemOf("This region's schemas, users, ACLs, quotas and settings are out of date", error)
       if (isLossy === true) this.host.log('warn', `archive: ${problem.what}`)
-      this.rowProblems = [problem]
+      this.accessProblems = [problem]
       this.staging.distrust()
     }
   }

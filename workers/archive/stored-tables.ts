@@ -4,7 +4,7 @@
  */
 import type { ArchiveProblem } from '#core/archive/archive-api.js'
 import type { PointHead, StoredTable, StoredTables } from '#core/archive/catalog.js'
-import { changesTowards, isSettingAmong, type RowLists } from '#core/archive/copied-rows.js'
+import { changesTowards, isSettingAmong, type AccessEntryLists } from '#core/archive/access-entries.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { hasLevel6 } from '#core/cluster/metadata/feature-level.js'
 import { inCommands } from '#core/cluster/metadata/row-commands.js'
@@ -17,7 +17,7 @@ import { reusableTable } from './rekey.js'
 
 const digests = new WeakMap<RowTable<unknown>, { readonly version: number; readonly digest: string }>()
 
-/** Equal tables have equal digests in any cluster, whatever the order of their rows. */
+/** Equal tables have equal digests in any cluster, whatever the order of their entries. */
 function digestOf(table: RowTable<unknown>): string {
   const known = digests.get(table)
   if (known?.version === table.version) return known.digest
@@ -44,7 +44,7 @@ export async function storeTables(
   parent: PointHead | undefined,
 ): Promise<StoredTables | undefined> {
   const image = host.image()
-  // Another takeover would read the newest point, so that must keep the old cluster's rows until they are restored.
+  // Another takeover would read the newest point, so it must keep the old cluster's entries until they are restored.
   if (image.archive?.restore?.rows?.isTakeOver === true) return parent?.tables
   if (!hasLevel6(image)) return undefined
   const store = async (table: TableName): Promise<[TableName, StoredTable]> => {
@@ -55,14 +55,14 @@ export async function storeTables(
     const { name } = await objects.putJson((parent?.number ?? -1) + 1, [...rows.values()])
     return [table, { ...facts, name }]
   }
-  // An empty table would make the other region delete the rows that this one could not follow.
+  // An empty table would make the other region delete the entries that this one could not follow.
   const known = tableNames.filter((table) => canHold(host, table) || image.rows[table].size > 0)
   return Object.fromEntries(await Promise.all(known.map(store)))
 }
 
-/** Returns how the point's rows differ from the cluster's. It downloads only the tables that differ. */
+/** Returns how the point's access entries differ from the cluster's. It downloads only the tables that differ. */
 export async function changesTo(host: ArchiveHost, objects: Objects, { tables }: PointHead): Promise<RowChange[]> {
-  const wanted: RowLists = {}
+  const wanted: AccessEntryLists = {}
   for (const table of tableNames) {
     const stored = tables?.[table]
     if (stored === undefined || !canHold(host, table) || stored.digest === digestOf(host.image().rows[table])) continue
@@ -71,7 +71,7 @@ export async function changesTo(host: ArchiveHost, objects: Objects, { tables }:
   return changesTowards(host.image().rows, wanted)
 }
 
-/** Gives the cluster the rows of the point. It can be repeated. Returns a problem for each refused setting. */
+/** Gives the cluster the point's access entries. It can be repeated. Returns a problem for each refused setting. */
 export async function copyTables(
   host: ArchiveHost,
   objects: Objects,

@@ -3,7 +3,7 @@
  * and writes the audit log.
  * Runs on: front-end threads. Touches: metadata through TopicAccess, the audit log.
  */
-import { checkRegionOfRows } from '#core/archive/copied-rows.js'
+import { checkRegionOfAccessChanges } from '#core/archive/access-entries.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { checkFeatureLevel } from '#core/cluster/metadata/feature-level.js'
 import { effectiveChanges, inCommands } from '#core/cluster/metadata/row-commands.js'
@@ -108,7 +108,7 @@ export class RowAdmin {
     checkCredentials(users, authenticator)
     const [command, surplus] = inCommands(changes)
     if (surplus !== undefined) throw invalid(`${edits.length} changes take more than 63 KiB. Send fewer at a time.`)
-    checkRegionOfRows(image, changes)
+    checkRegionOfAccessChanges(image, changes)
     checkFeatureLevel(image, command!)
     return { command: command!, count: effectiveChanges(image.rows, changes).length }
   }

@@ -1,5 +1,5 @@
 /**
- * Turns the ACLs and quotas of a user's spec into changes of rows.
+ * Turns the ACLs and quotas of a user's spec into changes of access entries.
  * Runs on: the operator. Touches: nothing.
  */
 import { isDeepStrictEqual } from 'node:util'

@@ -25,7 +25,7 @@ export interface UserPlace {
   readonly unsavedTokens: Map<string, string>
 }
 
-/** Serves one round, because it reads the rows once. */
+/** Serves one round, because it reads the users, ACLs and quotas once. */
 export class Users {
   private readonly context: Context
   private readonly place: UserPlace

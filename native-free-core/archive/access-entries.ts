@@ -1,5 +1,6 @@
 /**
- * Which rows of the metadata a restore or a standby copies, and the changes that make a cluster equal to their source.
+ * Access entries are users, ACLs, quotas and settings. This decides which of them a restore or a standby copies, and
+ * which changes make a cluster equal to their source.
  * Runs on: the archive worker, front-end threads. Touches: nothing.
  */
 import type { BrokerConfig } from '#core/base/config/broker-config.js'
@@ -10,7 +11,7 @@ import type { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
 import type { RowTables } from '#core/cluster/metadata/row-tables.js'
 import { keyOf, type RowChange, type RowOf, type TableName, tableNames } from '#core/cluster/metadata/rows.js'
 
-export type RowLists = Partial<Record<TableName, readonly RowOf[TableName][]>>
+export type AccessEntryLists = Partial<Record<TableName, readonly RowOf[TableName][]>>
 
 /** Values from other machines could make a cluster unreachable, or stop its writes. */
 export const machineSettings: readonly string[] = [
@@ -31,7 +32,7 @@ export function isSettingAmong(names: readonly string[], change: RowChange): boo
 }
 
 /** A table that `wanted` lacks stays as it is. */
-export function changesTowards(tables: RowTables, wanted: RowLists): RowChange[] {
+export function changesTowards(tables: RowTables, wanted: AccessEntryLists): RowChange[] {
   const changes: RowChange[] = []
   for (const table of tableNames) {
     if (wanted[table] === undefined) continue
@@ -60,7 +61,7 @@ function stepOf({ table, action, row }: RowChange): number {
 }
 
 /** Throws NOT_PRIMARY if the other region's next point would undo the change. */
-export function checkRegionOfRows(image: MetadataImage, changes: readonly RowChange[]): void {
+export function checkRegionOfAccessChanges(image: MetadataImage, changes: readonly RowChange[]): void {
   const region = regionOf(image)
   if (region.role !== 'standby' && region.change !== 'switch') return
   if (changes.every((change) => isSettingAmong(ownSettings, change))) return

@@ -3,7 +3,7 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { changesTowards } from '#core/archive/copied-rows.js'
+import { changesTowards } from '#core/archive/access-entries.js'
 import { RowTables } from '#core/cluster/metadata/row-tables.js'
 
 const acl = (permission: string, name: string) => ({
