@@ -105,7 +105,7 @@ export class Archivist {
         const isStandby = alarm === this.alarms.plan && regionOf(this.host.image()).role === 'standby'
         const problem = problemOf(isStandby ? 'The standby waits' : what, error)
         waitMs = Math.min(100 * 2 ** failures++, alarm === this.alarms.sweep ? 600_000 : 5000)
-        // One failure that passes by itself is no news.
+        // A failure that may pass by itself is reported only if it repeats.
         if (problem.severity === 'error' || failures > 5) this.failures.set(what, problem)
       }
       if (waitMs > 0) await alarm.sleep(waitMs)
@@ -158,7 +158,7 @@ export class Archivist {
       keys: keyStatusOf(host.key, rounds.outcome?.catalog),
       restore: filling?.progress,
       peer: peer && peerStatusOf(peer),
-      conflict: this.regions.rivalry.conflict,
+      conflict: this.regions.conflictDetector.conflict,
       followedMs: standby.followedMs,
       isBeforeFirstPoint: host.image().archive?.point === undefined,
     }

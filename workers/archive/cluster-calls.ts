@@ -22,9 +22,9 @@ export type ResultOf<Name extends CallName> = Awaited<ReturnType<BrokerCalls[Nam
 
 export interface Answers<Result> {
   readonly results: readonly Result[]
-  /** Who gave each result. */
+  /** The broker that returned each result. */
   readonly brokerIds: readonly number[]
-  /** Of the brokers that refused. One that is down has none: other brokers lead its partitions soon. */
+  /** Each broker that refused has a problem. One that is down has none, because others soon lead its partitions. */
   readonly problems: readonly ArchiveProblem[]
 }
 

@@ -24,7 +24,7 @@ export interface CutOutcome {
   readonly isConsistent: boolean
   readonly holdMs: number
   /** The brokers that had cut their groups before any records were cut. Another one may have done so afterwards. */
-  readonly punctualIds: readonly number[]
+  readonly onTimeBrokerIds: readonly number[]
 }
 
 const cutTimeoutMs = 5000
@@ -43,10 +43,10 @@ export class ClusterCut {
     const isHeld = await this.hold(id, endsAll)
     // Without the hold, the point still advances tiering.
     if (!isHeld) void this.release(id)
-    const punctualIds = await this.cut({ roundId, syncs, endsAll }, 'groups', 'records')
+    const onTimeBrokerIds = await this.cut({ roundId, syncs, endsAll }, 'groups', 'records')
     const hasLasted = isHeld && (await this.release(id))
     const holdMs = this.coordinators().length === 0 ? 0 : Math.min(maxHoldMs, host.clock.steadyMs() - startMs)
-    return { isConsistent: hasLasted && before === this.partitionsText(), holdMs, punctualIds }
+    return { isConsistent: hasLasted && before === this.partitionsText(), holdMs, onTimeBrokerIds }
   }
 
   hold(id: number, endsAll: boolean): Promise<boolean> {

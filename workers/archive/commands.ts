@@ -203,12 +203,12 @@ export class Commands implements Handlers {
     const { own } = this.archives
     const keyId = sealingKeyId(this.host.key)
     if (keyId === '') throw refusal('archiveKeyFile is not set', 'Set it on every broker, and restart them')
-    const { unlikeIds, catalog } = await rounds.request({})
+    const { keyUnconfirmedIds, catalog } = await rounds.request({})
     if (catalog.head.rekey !== undefined) return {}
-    if (unlikeIds.length > 0) {
+    if (keyUnconfirmedIds.length > 0) {
       const remedy = 'Start all brokers with this release, and with the same first key in archiveKeyFile'
       const what = `these brokers are down, or have another first key than broker ${this.host.config.brokerId}`
-      throw refusal(`${what}: ${listText(unlikeIds.map(String))}`, remedy)
+      throw refusal(`${what}: ${listText(keyUnconfirmedIds.map(String))}`, remedy)
     }
     await own.claim((await own.owner())!)
     const begin = (next: Catalog): Catalog => ({

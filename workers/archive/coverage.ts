@@ -8,7 +8,7 @@ import { countOfTopic } from '#core/archive/record-counts.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { MetadataImage, TopicImage } from '#core/cluster/metadata/metadata-image.js'
 import type { ArchiveHost } from './host.js'
-import { deletionPatienceMs, type Rounds } from './rounds.js'
+import { maxDeletionWaitMs, type Rounds } from './rounds.js'
 import { within } from './tasks.js'
 
 /**
@@ -32,7 +32,7 @@ export async function coverageOf(host: ArchiveHost, rounds: Rounds, name: string
   const round = rounds.error === undefined ? rounds.request({}) : Promise.reject(rounds.error)
   const failure = await within(
     host.clock,
-    deletionPatienceMs,
+    maxDeletionWaitMs,
     round.then(
       () => '',
       (error: unknown) => `backups have stopped (${StreamBusError.from(error).message})`,

@@ -14,7 +14,7 @@ import type { ArchiveHost } from './host.js'
 const silentIntervals = 3
 
 /** How much longer the writer of this point has to stay silent before it counts as stopped. */
-export function patienceMsFor({ clock }: ArchiveHost, { currentMs, intervalMs }: PointLink): number {
+export function remainingSilenceMs({ clock }: ArchiveHost, { currentMs, intervalMs }: PointLink): number {
   return Math.max(0, Math.ceil(currentMs + silentIntervals * intervalMs - clock.timeMs()))
 }
 
@@ -85,14 +85,14 @@ async function isNewBesidePrimary(
 }
 
 /** A region must stop once another cluster has its archive, because the other region follows only that one. */
-export async function fenceIfOusted(host: ArchiveHost): Promise<void> {
+export async function fenceIfTakenOver(host: ArchiveHost): Promise<void> {
   const { term, peerId, cause } = regionOf(host.image())
   if (host.config.peerArchiveUrl === '' || cause === 'ousted') return
   await changePlan(host, revisionOf(host), { region: { role: 'fenced', term, peerId, cause: 'ousted' } })
 }
 
 /** Watches for a second primary that doesn't fence itself. */
-export class Rivalry {
+export class ConflictDetector {
   conflict: RegionStatus['conflict']
   private readonly host: ArchiveHost
   /** What the other region's archive said when it was first outranked. A lost region's says so for ever. */
@@ -104,12 +104,12 @@ export class Rivalry {
 
   see(peer: PointLink | undefined): void {
     const [own, other] = [ownRegion(this.host.image()), peer && regionIn(peer)]
-    const isRival = own.role === 'primary' && other?.role === 'primary' && !outranks(other, own)
-    const isOutranked = isRival && outranks(own, other)
+    const isCompeting = own.role === 'primary' && other?.role === 'primary' && !outranks(other, own)
+    const isOutranked = isCompeting && outranks(own, other)
     this.firstMs = isOutranked ? (this.firstMs ?? peer!.currentMs) : undefined
     if (isOutranked) {
-      const isRunning = peer!.currentMs > this.firstMs! && patienceMsFor(this.host, peer!) > 0
+      const isRunning = peer!.currentMs > this.firstMs! && remainingSilenceMs(this.host, peer!) > 0
       this.conflict = isRunning ? 'unfenced' : undefined
-    } else this.conflict = isRival && own.isEmpty !== true && other.isEmpty !== true ? 'undecided' : undefined
+    } else this.conflict = isCompeting && own.isEmpty !== true && other.isEmpty !== true ? 'undecided' : undefined
   }
 }

@@ -7,7 +7,7 @@ import type { PointLink, StoredCatalog } from '#core/archive/catalog.js'
 import type { PointRef } from '#core/cluster/metadata/archive-image.js'
 import { requireLevel } from '#core/cluster/metadata/feature-level.js'
 import type { Archives } from './archives.js'
-import { fenceIfOusted } from './fencing.js'
+import { fenceIfTakenOver } from './fencing.js'
 import type { ArchiveHost } from './host.js'
 import { refusal } from './refusal.js'
 import type { Owner } from './repository.js'
@@ -50,7 +50,7 @@ export class Ownership {
     try {
       this.checkOwner(owner)
     } catch (error) {
-      await fenceIfOusted(host)
+      await fenceIfTakenOver(host)
       throw error
     }
     const noted = await own.catalog(point.name)

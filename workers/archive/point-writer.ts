@@ -26,14 +26,14 @@ import { uploadBudgetMs } from './uploader.js'
 import { storeSchemas } from './stored-schemas.js'
 
 /** What an operator's command asks of the next point. */
-export interface RoundWishes {
+export interface RoundOptions {
   /** Writes a point even if nothing has changed, with the records that are not synced yet. */
   readonly isForced?: boolean
   /** Turns the tails into chunks, so that no pack holds the records of deleted topics. */
   readonly closesTails?: boolean | undefined
   readonly beforeMs?: number | undefined
   readonly sweptMs?: number | undefined
-  /** They may throw, which ends the round. */
+  /** These change the catalog before it is stored. One that throws ends the round. */
   readonly edits?: readonly ((catalog: Catalog) => Catalog)[]
 }
 
@@ -48,7 +48,7 @@ export interface RoundOutcome {
   /** The cluster takes no writes, no transaction is open, and the point has everything. */
   readonly isFinal: boolean
   /** The brokers that have not answered, or encrypt with another key than this one. */
-  readonly unlikeIds: readonly number[]
+  readonly keyUnconfirmedIds: readonly number[]
   readonly problems: readonly ArchiveProblem[]
 }
 
@@ -86,7 +86,7 @@ export class PointWriter {
     this.horizon = new Horizon(host, archives.own)
   }
 
-  async run(wishes: RoundWishes): Promise<RoundOutcome> {
+  async run(options: RoundOptions): Promise<RoundOutcome> {
     const { host } = this
     const opened = await this.ownership.open()
     const [region, revision, roundId] = [regionOf(host.image()), revisionOf(host), host.newId()]
@@ -96,15 +96,15 @@ export class PointWriter {
       .image()
       .topics.flatMap(({ topicId, archive }) => (archive?.state === 'restoring' ? topicId : []))
     const timeMs = host.clock.timeMs()
-    const syncs = wishes.isForced === true || isFenced || isDeleting
-    const { isConsistent, holdMs, punctualIds } = await this.cut.run({ roundId, syncs, endsAll: isFenced })
-    const { closesTails } = wishes
+    const syncs = options.isForced === true || isFenced || isDeleting
+    const { isConsistent, holdMs, onTimeBrokerIds } = await this.cut.run({ roundId, syncs, endsAll: isFenced })
+    const { closesTails } = options
     const call = { roundId, parent: opened.noted?.name ?? '', number: nextNumberOf(opened), timeMs, closesTails }
     const uploads = await askAll(host, 'upload', call, uploadTimeoutMs)
     const all = uploads.results.flatMap(({ partitions }) => partitions)
     const results = new Map(all.map((result): [number, PartitionResult] => [result.partitionId, result]))
     const isOrdered = uploads.results.every(
-      ({ partitions }, index) => partitions.length === 0 || punctualIds.includes(uploads.brokerIds[index]!),
+      ({ partitions }, index) => partitions.length === 0 || onTimeBrokerIds.includes(uploads.brokerIds[index]!),
     )
     const isShort = all.some((result) => result.isShort)
     const isClosed = isFenced && all.every((result) => result.isClosed)
@@ -120,7 +120,7 @@ export class PointWriter {
       restoring,
       isConsistent: isConsistent && isOrdered && !all.some((one) => one.isUnheld),
     }
-    const catalog = await this.commit(round, wishes)
+    const catalog = await this.commit(round, options)
     this.closedRevision = isClosed && catalog.head.isWhole ? revision : -1
     await moveStarts(host, results)
     return {
@@ -130,7 +130,7 @@ export class PointWriter {
       backlogBytes: all.reduce((sum, { backlogBytes }) => sum + backlogBytes, 0),
       isShort,
       isFinal: wasClosed && catalog.head.isWhole,
-      unlikeIds: host.image().brokers.flatMap(({ brokerId }) => {
+      keyUnconfirmedIds: host.image().brokers.flatMap(({ brokerId }) => {
         const result = uploads.results[uploads.brokerIds.indexOf(brokerId)]
         return result !== undefined && result.keyId === round.keyIds[0] ? [] : brokerId
       }),
@@ -139,10 +139,10 @@ export class PointWriter {
   }
 
   /** A new plan makes the note fail, because the point may give up what that plan needs. The uploads are still good. */
-  private async commit(round: Round, wishes: RoundWishes): Promise<StoredCatalog> {
+  private async commit(round: Round, options: RoundOptions): Promise<StoredCatalog> {
     for (let attempt = 1; ; attempt++) {
       try {
-        return await this.note(round, wishes)
+        return await this.note(round, options)
       } catch (error) {
         const isSameParent = this.host.image().archive?.point?.name === round.noted?.name
         if (StreamBusError.from(error).name !== 'NOT_CONTROLLER' || !isSameParent || attempt === noteAttempts)
@@ -151,7 +151,7 @@ export class PointWriter {
     }
   }
 
-  private async note(round: Round, wishes: RoundWishes): Promise<StoredCatalog> {
+  private async note(round: Round, options: RoundOptions): Promise<StoredCatalog> {
     const { host } = this
     const { own } = this.archives
     const { noted, timeMs } = round
@@ -159,9 +159,9 @@ export class PointWriter {
     // The other region takes over from the last point of a switch, so none may follow its end or its cancellation.
     if (round.region.change === 'switch' && regionOf(host.image()).change !== 'switch')
       throw new StreamBusError('NOT_CONTROLLER', 'the switch has ended meanwhile')
-    const next = await this.nextCatalog(round, wishes)
+    const next = await this.nextCatalog(round, options)
     const changes = pointDocumentOf(noted, next)
-    if (noted !== undefined && wishes.isForced !== true && timeMs - noted.head.timeMs < idleIntervalMs) {
+    if (noted !== undefined && options.isForced !== true && timeMs - noted.head.timeMs < idleIntervalMs) {
       const factsOf = ({ era, isWhole, region, tables, rekey }: PointHead): string =>
         JSON.stringify([era, isWhole, region, tables, rekey])
       const isSame = changes.topics.length + changes.removed.length === 0 && factsOf(noted.head) === factsOf(next.head)
@@ -183,7 +183,7 @@ export class PointWriter {
     return catalog
   }
 
-  private async nextCatalog(round: Round, { beforeMs, sweptMs, edits = [] }: RoundWishes): Promise<Catalog> {
+  private async nextCatalog(round: Round, { beforeMs, sweptMs, edits = [] }: RoundOptions): Promise<Catalog> {
     const { host } = this
     const { noted, owner, timeMs } = round
     const parent = noted?.head

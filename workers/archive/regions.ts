@@ -14,7 +14,7 @@ import { type RegionImage, regionOf } from '#core/cluster/metadata/archive-image
 import { hasRegistry } from '#core/cluster/metadata/internal-topics.js'
 import type { Archives } from './archives.js'
 import { changePlan, revisionOf } from './cluster-calls.js'
-import { fenceIfNeeded, patienceMsFor, Rivalry } from './fencing.js'
+import { ConflictDetector, fenceIfNeeded, remainingSilenceMs } from './fencing.js'
 import type { ArchiveHost } from './host.js'
 import type { RoundOutcome } from './point-writer.js'
 import { listText, refusal, requireNoRestore, timeText } from './refusal.js'
@@ -31,7 +31,7 @@ const noticeMs = 5000
 export class Regions {
   /** The other region's newest point, as last read. */
   peer: PointLink | undefined
-  readonly rivalry: Rivalry
+  readonly conflictDetector: ConflictDetector
   private readonly host: ArchiveHost
   private readonly archives: Archives
   private readonly rounds: Rounds
@@ -40,7 +40,7 @@ export class Regions {
     this.host = host
     this.archives = archives
     this.rounds = rounds
-    this.rivalry = new Rivalry(host)
+    this.conflictDetector = new ConflictDetector(host)
   }
 
   async readPeer(): Promise<PointLink | undefined> {
@@ -63,13 +63,13 @@ export class Regions {
           'backup status` says what to do. If its brokers are lost too, run `streambus region promote --force` here',
       )
     }
-    if (await fenceIfNeeded(host, archives, peer)) this.rounds.hurry()
-    this.rivalry.see(peer)
+    if (await fenceIfNeeded(host, archives, peer)) this.rounds.runSoon()
+    this.conflictDetector.see(peer)
     return peer
   }
 
   /** The other region's newest point, unless that can't be read soon. */
-  glance(withinMs = noticeMs): Promise<PointLink | undefined> {
+  tryReadPeer(withinMs = noticeMs): Promise<PointLink | undefined> {
     return within(
       this.host.clock,
       withinMs,
@@ -78,7 +78,7 @@ export class Regions {
   }
 
   /** Publishes a forced promotion, and gives the other region a few seconds to stop taking writes. */
-  async giveNotice(): Promise<void> {
+  async announcePromotion(): Promise<void> {
     const { host } = this
     const { clock } = host
     await within(
@@ -87,8 +87,8 @@ export class Regions {
       this.rounds.request({}).catch(() => undefined),
     )
     for (const untilMs = clock.steadyMs() + noticeMs; clock.steadyMs() < untilMs; await clock.sleep(100)) {
-      const peer = await this.glance(untilMs - clock.steadyMs())
-      if (peer === undefined || patienceMsFor(host, peer) === 0) return
+      const peer = await this.tryReadPeer(untilMs - clock.steadyMs())
+      if (peer === undefined || remainingSilenceMs(host, peer) === 0) return
       const { role, isSwitching } = peer.region
       if ((role === 'fenced' && isSwitching !== true) || outranks(regionIn(peer), ownRegion(host.image()))) return
     }
@@ -103,7 +103,7 @@ export class Regions {
     const standby = { role: 'standby', term: term + 1, peerId, staged } as const
     await changePlan(this.host, revisionOf(this.host), { region: standby }, { parent: catalog.name })
     // The other region sees the new role only in a point, and can't switch back until then.
-    this.rounds.hurry()
+    this.rounds.runSoon()
   }
 
   // ---- commands
@@ -189,13 +189,13 @@ export class Regions {
   /** Makes a fenced cluster the primary again, because its switch is stuck or the other region is lost. */
   private async takeBack(): Promise<number> {
     const { host } = this
-    const peer = await this.glance()
+    const peer = await this.tryReadPeer()
     const [revision, { role, term, peerId, change }] = [revisionOf(host), regionOf(host.image())]
     if (role !== 'fenced') throw overtaken()
     if (
       peer !== undefined &&
       claimsWrites(peer.region) &&
-      (!peer.region.isPromoting || patienceMsFor(host, peer) > 0)
+      (!peer.region.isPromoting || remainingSilenceMs(host, peer) > 0)
     ) {
       throw refusal(
         'the other region is the primary, and may have newer records',
@@ -212,7 +212,7 @@ export class Regions {
         { region: { role: 'primary', term: term + 2, peerId } },
         { parent: catalog.name },
       )
-      this.rounds.hurry()
+      this.rounds.runSoon()
     } else {
       const staged = { ...refOf(catalog), isOwn: true }
       const lastTerm = Math.max(term + 1, peer === undefined ? 0 : claimedTerm(peer.region))
@@ -255,7 +255,7 @@ export class Regions {
     const peer = await this.requirePrimaryPeer()
     await this.become(revision, { role: 'fenced', term: region.term, peerId: regionIdOf(peer) })
     return this.rejoinFenced().catch(async (error: unknown) => {
-      if ((await this.glance())?.region.role === 'standby') await this.become(revision + 1, region)
+      if ((await this.tryReadPeer())?.region.role === 'standby') await this.become(revision + 1, region)
       throw error
     })
   }
@@ -297,6 +297,6 @@ export class Regions {
 
   private async become(revision: number, region: RegionImage): Promise<void> {
     await changePlan(this.host, revision, { region })
-    this.rounds.hurry()
+    this.rounds.runSoon()
   }
 }

@@ -71,7 +71,7 @@ export class RestoreCommands {
       )
     }
     await new Takeover(this.host, this.archives).run(planned, revision)
-    this.rounds.hurry()
+    this.rounds.runSoon()
   }
 
   async cancel(): Promise<void> {

@@ -20,7 +20,7 @@ import { type RegionImage, regionOf, type RestoreJob } from '#core/cluster/metad
 import { planAccess } from './access-plan.js'
 import type { Archives } from './archives.js'
 import { ExactCounts } from './exact-counts.js'
-import { patienceMsFor } from './fencing.js'
+import { remainingSilenceMs } from './fencing.js'
 import type { ArchiveHost } from './host.js'
 import { Leaps } from './leaps.js'
 import { listText, refusal, requireNoRestore, timeText } from './refusal.js'
@@ -71,7 +71,7 @@ export class RestorePlanner {
       request.takeOver === true
         ? await new Takeover(host, archives).planRole(request, latest)
         : { region: regionOf(host.image()), warnings }
-    const waitMs = request.takeOver === true ? patienceMsFor(host, newest) : 0
+    const waitMs = request.takeOver === true ? remainingSilenceMs(host, newest) : 0
     const { plan, job } =
       role.region.role === 'standby' ? this.planStandby(latest, role) : await this.planTopics(latest, role)
     return { plan: { ...plan, waitMs }, job, region: role.region, newest }

@@ -74,7 +74,7 @@ export class Restorer {
     const present = targets.filter(({ topicId }) => host.image().topicById(topicId)?.archive?.state === 'restoring')
     if (job.as === undefined) await restoreOffsets(host, repository.objects, catalog, present)
     // After a takeover, the other region may have been promoted before it saw this cluster's first point.
-    if (job.topics === undefined) await this.regions.glance()
+    if (job.topics === undefined) await this.regions.tryReadPeer()
     await eachOf(present, 8, ({ topicId }) => {
       const { losses, isLossy } = leaps.get(topicId)!
       const marks = { state: 'open', ...((losses > 0 || isLossy) && { losses: losses + Number(isLossy) }) } as const
@@ -82,7 +82,7 @@ export class Restorer {
     })
     await changePlan(host, archiveRevision, { restore: await this.nextOf(job) })
     host.log('info', `archive: the restore from point ${job.point.number} is done`)
-    this.rounds.hurry()
+    this.rounds.runSoon()
     return job.later !== undefined
   }
 

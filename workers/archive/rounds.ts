@@ -9,17 +9,17 @@ import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { TopicImage } from '#core/cluster/metadata/metadata-image.js'
 import { revisionOf } from './cluster-calls.js'
 import type { ArchiveHost } from './host.js'
-import type { PointWriter, RoundOutcome, RoundWishes } from './point-writer.js'
+import type { PointWriter, RoundOutcome, RoundOptions } from './point-writer.js'
 import { Alarm, eachOf } from './tasks.js'
 
 interface Request {
-  readonly wishes: RoundWishes
+  readonly options: RoundOptions
   resolve(outcome: RoundOutcome): void
   reject(error: unknown): void
 }
 
 /** A deletion doesn't wait longer for its point, because deleting is the way out of a full disk. */
-export const deletionPatienceMs = 10_000
+export const maxDeletionWaitMs = 10_000
 /** The pause before another attempt at a whole point. It doubles up to the interval. */
 const firstRetryMs = 100
 
@@ -29,7 +29,7 @@ const abandoned = (): StreamBusError =>
 export class Rounds {
   /** The last round that succeeded. */
   outcome: RoundOutcome | undefined
-  /** Goes into the next point. */
+  /** The time of the last sweep, which the next point stores. */
   sweptMs: number | undefined
   private readonly host: ArchiveHost
   private readonly writer: PointWriter
@@ -57,13 +57,13 @@ export class Rounds {
   }
 
   /** Resolves after a round that begins from now on. */
-  request(wishes: RoundWishes): Promise<RoundOutcome> {
+  request(options: RoundOptions): Promise<RoundOutcome> {
     if (this.isAbandoned) return Promise.reject(abandoned())
-    this.hurry()
-    return new Promise((resolve, reject) => this.requests.push({ wishes, resolve, reject }))
+    this.runSoon()
+    return new Promise((resolve, reject) => this.requests.push({ options, resolve, reject }))
   }
 
-  hurry(): void {
+  runSoon(): void {
     this.retryMs = firstRetryMs
     this.alarm.ring()
   }
@@ -73,14 +73,14 @@ export class Rounds {
     const { clock, config } = this.host
     const [requests, startMs] = [this.requests, clock.steadyMs()]
     this.requests = []
-    const all = requests.map(({ wishes }) => wishes)
+    const all = requests.map(({ options }) => options)
     const times = all.flatMap(({ beforeMs }) => beforeMs ?? [])
     const beforeMs = times.length === 0 ? undefined : Math.max(...times)
-    const edits = all.flatMap((wishes) => wishes.edits ?? [])
+    const edits = all.flatMap((one) => one.edits ?? [])
     const [earlierBytes, archive] = [this.outcome?.backlogBytes, this.archiveId()]
     try {
-      const wishes = { isForced: all.length > 0, closesTails: all.some((one) => one.closesTails), beforeMs, edits }
-      const outcome = await this.writer.run({ ...wishes, sweptMs: this.sweptMs })
+      const options = { isForced: all.length > 0, closesTails: all.some((one) => one.closesTails), beforeMs, edits }
+      const outcome = await this.writer.run({ ...options, sweptMs: this.sweptMs })
       this.outcome = outcome
       this.failure = undefined
       for (const { resolve } of requests) resolve(outcome)
@@ -129,7 +129,7 @@ export class Rounds {
     const { host } = this
     const nowMs = host.clock.steadyMs()
     const topics = host.image().topics.filter(({ archive }) => archive?.state === 'deleting')
-    if (topics.some(({ topicId }) => !this.deletingSinceMs.has(topicId))) this.hurry()
+    if (topics.some(({ topicId }) => !this.deletingSinceMs.has(topicId))) this.runSoon()
     this.deletingSinceMs = new Map(topics.map(({ topicId }) => [topicId, this.deletingSinceMs.get(topicId) ?? nowMs]))
     const job = host.image().archive?.restore
     const isSaved = (topic: TopicImage): boolean => {
@@ -140,7 +140,7 @@ export class Rounds {
       const { topicId, name } = topic
       // A plan has promised that a point keeps what it replaces.
       const isReplacing = job?.replace === true && job.isCreated !== true && (job.topics?.includes(name) ?? true)
-      const isLate = !isReplacing && nowMs - (this.deletingSinceMs.get(topicId) ?? nowMs) >= deletionPatienceMs
+      const isLate = !isReplacing && nowMs - (this.deletingSinceMs.get(topicId) ?? nowMs) >= maxDeletionWaitMs
       const needsPoint = isArchived(topic) && topic.archive?.sourceId === undefined && !isSaved(topic)
       if (needsPoint && !isLate) return
       try {

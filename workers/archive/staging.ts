@@ -36,7 +36,7 @@ export function objectsOf({ head, topics }: StoredCatalog): Set<string> {
 export class Staging {
   private readonly host: ArchiveHost
   private readonly archives: Archives
-  /** Copied since this broker became the archivist, and not deleted since. */
+  /** The objects that were copied since this broker became the archivist, and haven't been deleted. */
   private readonly copied = new Set<string>()
   private lockedUntilMs = -Infinity
 
@@ -100,7 +100,7 @@ export class Staging {
   }
 
   /** Call it if a copy may be missing. */
-  distrust(): void {
+  forgetCopies(): void {
     this.copied.clear()
   }
 }

@@ -49,7 +49,7 @@ export class Standby {
   outcome: FillOutcome | undefined
   /** The standby has everything that the primary had at this time. */
   followedMs: number | undefined
-  /** Its state is good for one time as a standby. */
+  /** Set by the first step. A cluster that becomes a standby again needs a new instance. */
   isUsed = false
   private readonly host: ArchiveHost
   private readonly archives: Archives
@@ -79,7 +79,7 @@ export class Standby {
     this.isUsed = true
     if (isFirstStep && region.staged === undefined) {
       // The first copy counts as having caught up, so its point may not be older than the command.
-      await this.regions.glance()
+      await this.regions.tryReadPeer()
       return true
     }
     const { peer } = this.regions
@@ -96,7 +96,7 @@ export class Standby {
       })
       if (isMoving || this.appliedName === staged.name) return true
       // Staging again replaces a copy that was lost.
-      this.staging.distrust()
+      this.staging.forgetCopies()
     }
     if (isNewer)
       return staged === undefined && this.first?.isDone !== true
@@ -169,7 +169,7 @@ export class Standby {
     })
     this.archives.at('staged').remember(catalog)
     this.first = undefined
-    if (region.staged === undefined) this.rounds.hurry()
+    if (region.staged === undefined) this.rounds.runSoon()
     return true
   }
 
@@ -236,7 +236,7 @@ export class Standby {
       const problem = problemOf("This region's schemas, users, ACLs, quotas and settings are out of date", error)
       if (isLossy === true) this.host.log('warn', `archive: ${problem.what}`)
       this.accessProblems = [problem]
-      this.staging.distrust()
+      this.staging.forgetCopies()
     }
   }
 
@@ -260,19 +260,19 @@ export class Standby {
       const other = regions.peer?.region
       const claimed = other === undefined ? 0 : claimsWrites(other) ? claimedTerm(other) : other.term - 1
       await changePlan(host, archiveRevision, { region: { ...region, term: Math.max(term, claimed), isForced: true } })
-      this.rounds.hurry()
+      this.rounds.runSoon()
       return true
     }
     const isMoving = await this.apply(place, catalog, archiveRevision, isLossy)
     if (this.outcome !== undefined) return isMoving
     await this.followGroups(place, catalog, await this.follow(catalog, archiveRevision, isLossy))
-    if (isLossy) await regions.giveNotice()
+    if (isLossy) await regions.announcePromotion()
     const { peer } = regions
     if (peer !== undefined && outranks(regionIn(peer), ownRegion(host.image()))) {
       // The other region has taken the role back meanwhile. After a leap, this one's logs differ from its.
       const next = isLossy ? fencedBy(peer, region) : { ...region, change: undefined }
       await changePlan(host, archiveRevision, { region: next })
-      this.rounds.hurry()
+      this.rounds.runSoon()
       return false
     }
     const fork = place === 'own' ? undefined : { number: catalog.head.number, isLossy }
@@ -280,7 +280,7 @@ export class Standby {
     await changePlan(host, archiveRevision, { region: primary }, { producerIdFloor: producerIdFloorOf(catalog.head) })
     host.log('info', `archive: this region is the primary now, from point ${catalog.head.number}`)
     this.followedMs = undefined
-    this.rounds.hurry()
+    this.rounds.runSoon()
     await this.staging.clear(undefined)
     return false
   }

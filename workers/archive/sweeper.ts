@@ -21,7 +21,7 @@ const sharedPacks =
 
 export class Sweeper {
   readonly alarm: Alarm
-  /** Of the last sweep that has ended, with the number of its point. */
+  /** The outcome of the last finished sweep, with the number of its point. */
   last: (SweepOutcome & { readonly point: number }) | undefined
   private readonly host: ArchiveHost
   private readonly archives: Archives

@@ -10,7 +10,7 @@ import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { RegionImage, RestoreJob } from '#core/cluster/metadata/archive-image.js'
 import type { Archives } from './archives.js'
 import { producerIdFloorOf } from './cluster-calls.js'
-import { patienceMsFor } from './fencing.js'
+import { remainingSilenceMs } from './fencing.js'
 import type { ArchiveHost } from './host.js'
 import { listText, refusal } from './refusal.js'
 import { planUnsent } from './unsent.js'
@@ -46,7 +46,7 @@ export class Takeover {
     const primary = { role: 'primary', term: lost.term, peerId: lost.peerId, fork: lost.fork } as const
     if ('why' in peer) {
       if (lost.role === 'primary' && !wasPaired && peer.hasFailed !== true) return { region: primary, warnings: [] }
-      this.checkBlind(request, lost.role, peer.why)
+      this.checkWithoutPeer(request, lost.role, peer.why)
       // This is a forced promotion, so the other region fences itself if it returns.
       const promoted = {
         term: claimedTerm(lost) + 1 + Number(lost.isLast === true),
@@ -56,14 +56,14 @@ export class Takeover {
     }
     const other = regionIn(peer)
     if (!hasGivenWay && other.isPromoting === true) {
-      if (patienceMsFor(this.host, peer) > 0)
+      if (remainingSilenceMs(this.host, peer) > 0)
         throw refusal('the other region is being promoted', 'Try again when it is the primary')
-      this.checkBlind(request, lost.role, 'it has been silent since it began its promotion')
+      this.checkWithoutPeer(request, lost.role, 'it has been silent since it began its promotion')
       const term = Math.max(lost.term, claimedTerm(other) + 1)
       return { region: { role: 'primary', term, peerId: other.id }, warnings: [mayBeSecond] }
     }
-    const isRival = claimsWrites(other) && !outranks(lost, other)
-    const isBehind = isRival && (outranks(other, lost) || other.isEmpty !== true)
+    const isCompeting = claimsWrites(other) && !outranks(lost, other)
+    const isBehind = isCompeting && (outranks(other, lost) || other.isEmpty !== true)
     if (!hasGivenWay && !isBehind) return { region: primary, warnings: [] }
     if (!hasGivenWay && lost.hasPeer === false) {
       const what = 'the lost cluster had no other region, but peerArchiveUrl is the archive of a primary'
@@ -87,7 +87,7 @@ export class Takeover {
     }
   }
 
-  private checkBlind(request: RestoreRequest, role: RegionImage['role'], why: string): void {
+  private checkWithoutPeer(request: RestoreRequest, role: RegionImage['role'], why: string): void {
     if (role === 'standby' && request.rough !== true && request.at === undefined) {
       throw refusal(
         `the lost cluster was a standby, and can't follow again, because ${why}`,

@@ -7,7 +7,7 @@ import { batchesIn, hasRecords } from './batches.js'
 import type { Objects } from './objects.js'
 import type { CutPartition } from './partition-upload.js'
 
-/** Saves a download in each round. */
+/** Remembers which chunks may have records, which saves a download in each round. */
 const mayHaveRecords = new WeakMap<Row, boolean>()
 
 /**

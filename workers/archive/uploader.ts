@@ -43,7 +43,7 @@ export interface UploadCall {
   readonly parent: string
   readonly number: number
   readonly timeMs: number
-  /** See RoundWishes. Brokers of 0.18 and earlier ignore it. */
+  /** See RoundOptions. Brokers of 0.18 and earlier ignore it. */
   readonly closesTails?: boolean | undefined
 }
 

@@ -213,8 +213,8 @@ const copies: Readonly<Record<string, Canary>> = {
   'standby-jumps-over-a-rewrite': around(StandbyTopics, 'copyOf', (_topics, real, source, ends) =>
     real({ ...source, partitions: source.partitions.map((entry) => ({ ...entry, rewritten: undefined })) }, ends),
   ),
-  'half-restored-topic-is-whole': around(PointWriter, 'commit', (_writer, real, round, wishes) =>
-    real({ ...round, restoring: [] }, wishes),
+  'half-restored-topic-is-whole': around(PointWriter, 'commit', (_writer, real, round, options) =>
+    real({ ...round, restoring: [] }, options),
   ),
   'promotion-does-not-leap': around(Standby, 'leapsSince', () => 0),
   'staged-copies-are-cleared-early': around(Staging, 'stage', async (staging, real, ...args) => {
@@ -223,8 +223,8 @@ const copies: Readonly<Record<string, Canary>> = {
     return catalog
   }),
   'open-transactions-outlast-a-switch': around(ClusterCut, 'hold', (_cut, real, id) => real(id, false)),
-  'first-closed-point-is-the-last': around(PointWriter, 'commit', (_writer, real, round, wishes) =>
-    real({ ...round, wasClosed: round.region.role === 'fenced' }, wishes),
+  'first-closed-point-is-the-last': around(PointWriter, 'commit', (_writer, real, round, options) =>
+    real({ ...round, wasClosed: round.region.role === 'fenced' }, options),
   ),
   'successor-has-old-metadata': around(ModelShard, 'announceImage', () => undefined),
   'rejoin-recreates-nothing': around(Regions, 'rejoin', (regions, real) => {
@@ -243,7 +243,7 @@ const copies: Readonly<Record<string, Canary>> = {
 export const archiveCanaries = { ...uploads, ...cuts, ...tiersAndCompaction, ...sweeps, ...copies }
 
 export const mistakeCanaries: Readonly<Record<string, Canary>> = {
-  'promotion-gives-no-notice': around(Regions, 'giveNotice', async () => undefined),
+  'promotion-gives-no-notice': around(Regions, 'announcePromotion', async () => undefined),
   'takeover-makes-a-primary': around(Takeover, 'planRole', async (_takeover, _real, _request, { head }) => ({
     region: { role: 'primary', term: head.region.term, peerId: head.region.peerId },
     warnings: [],
