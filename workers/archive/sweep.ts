@@ -49,8 +49,11 @@ export class Sweep {
     this.ownership.checkOwner((await this.own.owner()) ?? { ...head, clusterId: 'unknown' })
     await this.mark(noted)
     const objects = new Deletions('objects')
+    // A listing may name an object twice, so the object must stay marked.
+    const unlisted = new Set(this.marked)
     await eachOf(store.list('objects/'), requestsAtOnce, async (name) => {
-      if (this.marked.delete(name) || !this.isOld(name, head)) return
+      unlisted.delete(name)
+      if (this.marked.has(name) || !this.isOld(name, head)) return
       if (await objects.add(store.delete(name))) this.deleted++
     })
     // Readers find the newest point by counting up from the hint, which a locked bucket may have kept.
@@ -59,7 +62,7 @@ export class Sweep {
     await eachOf(store.list('points/'), requestsAtOnce, async (key) => {
       if (isOldLink(key)) await objects.add(store.delete(key))
     })
-    // What is still marked was not listed. If it was deleted by mistake, its versions are the way back.
+    // If a marked object was deleted by mistake, its versions are the way back.
     const isGarbage = (key: string): boolean =>
       key.startsWith('points/')
         ? isOldLink(key)
@@ -67,7 +70,7 @@ export class Sweep {
     const versions = store.versions?.isOn() === true ? await deleteVersions(store.versions, isGarbage) : []
     // A listing may be incomplete.
     const missing: string[] = []
-    await eachOf([...this.marked].slice(0, maxCheckedMissing), requestsAtOnce, async (name) => {
+    await eachOf([...unlisted].slice(0, maxCheckedMissing), requestsAtOnce, async (name) => {
       if ((await store.get(name, { position: 0, sizeBytes: 1 })) === undefined) missing.push(name)
     })
     return { deleted: this.deleted, missing, undeleted: [...objects.sentences(), ...versions] }
