@@ -84,4 +84,4 @@ export type FromArchiveWorker =
   | { readonly kind: 'failed'; readonly code: number; readonly message: string; readonly remedy: string }
   /** Once a second. */
   | { readonly kind: 'counters'; readonly counters: ArchiveCounters }
-  | { readonly kind: 'log'; readonly level: 'info' | 'warn'; readonly message: string }
+  | { readonly kind: 'log'; readonly level: 'info' | 'warn' | 'error'; readonly message: string }

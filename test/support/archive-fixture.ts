@@ -40,6 +40,9 @@ export class ArchiveStage {
   async close(): Promise<void> {
     await Promise.all(this.brokers.map((broker) => broker.close()))
     rmSync(this.folder, { recursive: true, force: true })
+    // The archive retries after a failed assertion, so a test could pass without noticing it.
+    const bug = this.brokers.flatMap(({ logs }) => logs).find((line) => line.includes('invariant broken'))
+    if (bug !== undefined) throw new Error(bug)
   }
 }
 

@@ -40,6 +40,8 @@ export class ArchiveThread implements ArchiveHost {
     bytes: { up: 0, down: 0 },
     cacheReads: { hit: 0, miss: 0, failed: 0 },
   }
+  /** A step that is retried may fail in the same way many times a second. */
+  private readonly reportedBugs = new Set<string>()
   private current: MetadataImage
   private leads = false
   private isReviewDue = false
@@ -192,5 +194,12 @@ export class ArchiveThread implements ArchiveHost {
 
   log(level: 'info' | 'warn', message: string): void {
     this.post({ kind: 'log', level, message })
+  }
+
+  /** The thread keeps running, because tiered reads and the operator's commands need it. */
+  reportBug({ message, stack }: Error): void {
+    if (this.reportedBugs.has(message)) return
+    this.reportedBugs.add(message)
+    this.post({ kind: 'log', level: 'error', message: `archive: a bug has stopped a step; please report it: ${stack}` })
   }
 }

@@ -60,4 +60,6 @@ export interface ArchiveHost {
   openStore(url: string, setting: string): ObjectStore
   publish(report: ArchiveReport): void
   log(level: 'info' | 'warn', message: string): void
+  /** Called with each failed assertion, even if a loop then catches it. */
+  reportBug(error: Error): void
 }

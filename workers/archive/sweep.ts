@@ -14,6 +14,8 @@ import {
 } from '#core/archive/catalog.js'
 import type { PointDocument } from '#core/archive/point-format.js'
 import { Deletions, deleteVersions } from './deletions.js'
+import type { ArchiveHost } from './host.js'
+import { checkInvariants, garbageCheckOf } from './invariants.js'
 import type { Ownership } from './ownership.js'
 import type { Repository } from './repository.js'
 import { eachOf } from './tasks.js'
@@ -31,13 +33,15 @@ const maxCheckedMissing = 10_000
 
 export class Sweep {
   deleted = 0
+  private readonly host: ArchiveHost
   private readonly own: Repository
   private readonly ownership: Ownership
   private readonly marked = new Set<string>()
   /** The lowest start with which each page was marked. */
   private readonly pageStarts = new Map<string, number>()
 
-  constructor(own: Repository, ownership: Ownership) {
+  constructor(host: ArchiveHost, own: Repository, ownership: Ownership) {
+    this.host = host
     this.own = own
     this.ownership = ownership
   }
@@ -49,11 +53,13 @@ export class Sweep {
     this.ownership.checkOwner((await this.own.owner()) ?? { ...head, clusterId: 'unknown' })
     await this.mark(noted)
     const objects = new Deletions('objects')
+    const assertGarbage = garbageCheckOf(noted)
     // A listing may name an object twice, so the object must stay marked.
     const unlisted = new Set(this.marked)
     await eachOf(store.list('objects/'), requestsAtOnce, async (name) => {
       unlisted.delete(name)
       if (this.marked.has(name) || !this.isOld(name, head)) return
+      checkInvariants(this.host, () => assertGarbage(name))
       if (await objects.add(store.delete(name))) this.deleted++
     })
     // Readers find the newest point by counting up from the hint, which a locked bucket may have kept.

@@ -49,7 +49,7 @@ export class Sweeper {
     const sinceMs = host.clock.timeMs() - (rounds.sweptMs ?? catalog?.head.sweptMs ?? 0)
     const isDue = this.wantedPoint > (this.last?.point ?? -1) || Math.abs(sinceMs) >= intervalMs
     if (catalog === undefined || !isDue) return Math.min(60_000, intervalMs / 4)
-    this.running = new Sweep(this.archives.own, this.ownership)
+    this.running = new Sweep(host, this.archives.own, this.ownership)
     const outcome = await this.running.run(catalog).catch((error: unknown) => {
       this.error = error
       throw error

@@ -22,6 +22,7 @@ import type { ArchivedEnds } from './archived-ends.js'
 import type { Archives } from './archives.js'
 import { sealingKeyId } from './blob-format.js'
 import type { ArchiveHost } from './host.js'
+import { assertUpload, checkInvariants } from './invariants.js'
 import { PackWriter } from './pack-writer.js'
 import { type CutPartition, maxTailRows, PartitionUpload, type UploadRound } from './partition-upload.js'
 import { problemOf } from './refusal.js'
@@ -163,7 +164,9 @@ export class Uploader {
     const led = new Set(places.map(({ partitionId }) => partitionId))
     this.rewriter.keepOnly((partitionId) => led.has(partitionId))
     const partitions = results.map(([place, entry, start]) => {
-      const result = resultOf(place, this.entryOf(catalog, place), entry, start)
+      const before = this.entryOf(catalog, place)
+      checkInvariants(host, () => assertUpload(before, entry, place.cut, number))
+      const result = resultOf(place, before, entry, start)
       return rekeyNumber === 0
         ? result
         : { ...result, backlogBytes: result.backlogBytes + bytesBefore(entry, rekeyNumber) }

@@ -159,4 +159,8 @@ export class ArchiveBroker implements ArchiveHost {
   log(_level: string, message: string): void {
     this.cluster.note(`broker ${this.id}: ${message}`)
   }
+
+  reportBug({ message }: Error): void {
+    this.cluster.time.require(false, () => `broker ${this.id} of ${this.cluster.name}: ${message}`)
+  }
 }

@@ -26,7 +26,7 @@ describe('the sweep', () => {
       }
       while (((await archives.noted())?.head.horizon ?? 0) < 3) await time.sleep(200)
       const sweep = () =>
-        archives.noted().then((noted) => new Sweep(archives.own, new Ownership(broker, archives)).run(noted))
+        archives.noted().then((noted) => new Sweep(broker, archives.own, new Ownership(broker, archives)).run(noted))
       await sweep()
       expect((await sweep()).missing).to.deep.equal([])
     })
