@@ -4,7 +4,7 @@
  */
 import type { ArchiveProblem } from '#core/archive/archive-api.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
-import type { ArchivePlan } from '#core/cluster/metadata/archive-image.js'
+import { type ArchivePlan, regionOf } from '#core/cluster/metadata/archive-image.js'
 import { decode, encode } from '#core/coordinators/common/shapes.js'
 import {
   type Answered,
@@ -14,6 +14,7 @@ import {
 } from '#core/coordinators/transaction/messages.js'
 import type { BrokerCalls } from './archive-node.js'
 import type { ArchiveHost } from './host.js'
+import { assertRegionChange, checkInvariants } from './invariants.js'
 import { problemOf } from './refusal.js'
 
 export type CallName = keyof BrokerCalls
@@ -73,13 +74,13 @@ export function changePlan(
   more: { readonly parent?: string; readonly producerIdFloor?: number } = {},
 ): Promise<void> {
   const { restore, region } = host.image().archive ?? {}
-  return host.change({
-    type: 'noteArchive',
-    version: 1,
-    archiveRevision,
-    plan: { restore, region, ...changes },
-    ...more,
-  })
+  const plan = { restore, region, ...changes }
+  // Under another revision, the image doesn't show the region that this plan replaces.
+  if (archiveRevision === revisionOf(host)) {
+    const after = regionOf({ archive: { ...plan, revision: archiveRevision } })
+    checkInvariants(host, () => assertRegionChange(regionOf(host.image()), after))
+  }
+  return host.change({ type: 'noteArchive', version: 1, archiveRevision, plan, ...more })
 }
 
 /** Producers of the replaced cluster may still run, with ids that it gave out after its last point. */

@@ -7,12 +7,14 @@ import type { ArchiveProblem } from '#core/archive/archive-api.js'
 import type { PartitionEntry } from '#core/archive/catalog.js'
 import type { Uuid } from '#core/base/bytes/uuid.js'
 import { isTiered } from '#core/base/config/topic-config.js'
+import { assert } from '#core/base/errors/assert.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { PartitionPlace } from '#core/cluster/metadata/metadata-image.js'
 import type { Archives, Place } from './archives.js'
 import { asCopy, gapCopies } from './batches.js'
 import { committedPieces } from './committed-batches.js'
 import type { ArchiveHost } from './host.js'
+import { checkInvariants } from './invariants.js'
 import type { Objects } from './objects.js'
 import { problemOf } from './refusal.js'
 import { eachOf } from './tasks.js'
@@ -123,6 +125,9 @@ export class Filler {
     const start = topic.archive?.isAdopting === true && isTiered(topic.configs) ? entry.chunkedEnd : entry.start
     let timeMs = 0
     const appendUpTo = async (endOffset: number, batches: Uint8Array[] = [], nextOffset = log.end): Promise<void> => {
+      // A transaction above the stable end may still commit, and a later point couldn't fill in its records.
+      const isDecided = finalEnd !== undefined || endOffset <= entry.stable
+      checkInvariants(this.host, () => assert(isDecided, 'a standby is filled only up to the stable end'))
       await logs.append(partitionId, [...batches, ...gapCopies(nextOffset, endOffset, timeMs)])
       log.end = Math.max(nextOffset, endOffset)
     }

@@ -4,8 +4,9 @@
  * Runs on: the archive worker. Touches: nothing.
  */
 import { type Catalog, numberOf, type PartitionEntry, type PointHead } from '#core/archive/catalog.js'
+import type { Results } from '#core/archive/next-catalog.js'
 import { AssertionError, assert } from '#core/base/errors/assert.js'
-import type { ArchivePlan } from '#core/cluster/metadata/archive-image.js'
+import type { ArchivePlan, RegionImage } from '#core/cluster/metadata/archive-image.js'
 import type { Cut } from '#core/threads/mailbox/archive-messages.js'
 import type { ArchiveHost } from './host.js'
 
@@ -72,4 +73,23 @@ export function garbageCheckOf({ head, topics }: Catalog): (name: string) => voi
     // A later number may belong to an upload that is under way.
     assert(numberOf(name) < head.horizon, 'the sweep deletes only objects that are numbered below the horizon')
   }
+}
+
+/** Call it before `head` is noted. `results` are what the leaders have reported for it. */
+export function assertLastPoint({ region, isWhole }: PointHead, results: Results): void {
+  if (region.isLast !== true) return
+  // The other region takes over from this point without a leap, so it must have every acknowledged record.
+  const hasAll = isWhole && [...results.values()].every(({ isClosed, isShort }) => isClosed && !isShort)
+  assert(region.role === 'fenced' && hasAll, 'the last point of a switch has all records of closed partitions')
+}
+
+/** Call it before the metadata is asked to replace the region `before`. */
+export function assertRegionChange(before: RegionImage, after: RegionImage): void {
+  if (before.role !== 'standby' || after.role !== 'primary') return
+  // Of two primaries, the one with the lower term fences itself.
+  assert(after.term > before.term, "a region's term rises when it is promoted")
+  // Between two staged points, a standby may have only a part of a transaction.
+  assert(before.change === 'promote' && before.staged !== undefined, 'a standby is promoted from a staged point')
+  // Unless the other region has handed over, it learns only from the claim that it must stop.
+  assert(after.fork?.isLossy === false || before.isForced === true, 'a forced promotion begins with its claim')
 }

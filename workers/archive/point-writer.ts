@@ -18,7 +18,7 @@ import { askAll, revisionOf } from './cluster-calls.js'
 import { ClusterCut } from './cluster-cut.js'
 import { Horizon } from './horizon.js'
 import type { ArchiveHost } from './host.js'
-import { assertHorizon, checkInvariants } from './invariants.js'
+import { assertHorizon, assertLastPoint, checkInvariants } from './invariants.js'
 import { linkOf, type OpenedArchive, type Ownership } from './ownership.js'
 import { nextRekey } from './rekey.js'
 import { storeTables } from './stored-tables.js'
@@ -161,6 +161,7 @@ export class PointWriter {
     if (round.region.change === 'switch' && regionOf(host.image()).change !== 'switch')
       throw new StreamBusError('NOT_CONTROLLER', 'the switch has ended meanwhile')
     const next = await this.nextCatalog(round, options)
+    checkInvariants(host, () => assertLastPoint(next.head, round.results))
     // If the plan has changed meanwhile, the metadata refuses this point.
     if (noted !== undefined && revisionOf(host) === archiveRevision)
       checkInvariants(host, () => assertHorizon(noted.head, next.head, host.image().archive ?? {}))

@@ -99,6 +99,10 @@ export class Staging {
     if ((await denialOf(deleting)) !== undefined) this.lockedUntilMs = clock.steadyMs() + lockedPauseMs
   }
 
+  hasCopied(catalog: StoredCatalog): boolean {
+    return [...objectsOf(catalog)].every((name) => this.copied.has(name))
+  }
+
   /** Call it if a copy may be missing. */
   forgetCopies(): void {
     this.copied.clear()

@@ -19,6 +19,7 @@ import {
   startOverNameOf,
 } from '#core/archive/region-ranks.js'
 import { isTiered } from '#core/base/config/topic-config.js'
+import { assert } from '#core/base/errors/assert.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { type RegionImage, regionOf } from '#core/cluster/metadata/archive-image.js'
 import type { Archives, Place } from './archives.js'
@@ -27,6 +28,7 @@ import { fencedBy } from './fencing.js'
 import type { FillTarget } from './filler.js'
 import { dropOtherOffsets, restoreOffsets } from './group-offsets.js'
 import type { ArchiveHost } from './host.js'
+import { checkInvariants } from './invariants.js'
 import { listText, problemOf, refusal } from './refusal.js'
 import type { Regions } from './regions.js'
 import type { Rounds } from './rounds.js'
@@ -164,6 +166,10 @@ export class Standby {
       if (partitionId === undefined || ends.has(partitionId)) return ends.get(partitionId ?? -1) ?? 0
       throw new StreamBusError('NOT_LEADER_OR_FOLLOWER', `${topic.name}-${number} has no leader`)
     })
+    // A promotion must be able to finish the staged point without the other region.
+    checkInvariants(this.host, () =>
+      assert(this.staging.hasCopied(catalog), 'a staged point names only copied objects'),
+    )
     await changePlan(this.host, revision, {
       region: { ...region, term: whole.region.term, staged: refOf(catalog), fork: undefined },
     })
