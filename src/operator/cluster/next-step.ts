@@ -4,6 +4,7 @@
  */
 import { brokersBehind, trustedView, reasonToWait } from './stability.js'
 import { deletedClaimStep, keptStatusStep, markStep, unboundClaimStep, volumeStep } from './claim-steps.js'
+import { assertSafe } from './invariants.js'
 import { addStep, drainStep, growStep, leaveStep, shrinkRefusal, startingReplicas } from './membership-steps.js'
 import type { Observation, Step } from './observation.js'
 import { awaitsRestore, backupStep, restoreStep } from './restore-steps.js'
@@ -38,6 +39,12 @@ const rules: readonly Rule[] = [
 ]
 
 export function nextStep(observation: Observation): Step {
+  const step = chooseStep(observation)
+  if (step.action !== undefined) assertSafe(observation, step.action)
+  return step
+}
+
+function chooseStep(observation: Observation): Step {
   const guard = guards.map((rule) => rule(observation)).find((step) => step !== undefined)
   if (guard !== undefined) return guard
   const steps = rules.flatMap((rule) => rule(observation) ?? [])

@@ -4,6 +4,7 @@
  */
 import { expect } from 'chai'
 import { idsBelow } from '#src/operator/cluster/addresses.js'
+import { assertSafe } from '#src/operator/cluster/invariants.js'
 import { nextStep } from '#src/operator/cluster/next-step.js'
 import { awaitsRestore } from '#src/operator/cluster/restore-steps.js'
 import { Random } from '../../../bench/support/random.js'
@@ -80,6 +81,57 @@ describe("the operator's next step", () => {
       expect(action ? textOf(action) : reason).to.equal(expected)
     })
   }
+
+  const retired = { 'claims.3.membership': 'retired', replicas: 3 }
+  const unsafe: [string, object, (seen) => object, RegExp][] = [
+    ['deletes a ready pod', {}, ({ pods }) => ({ type: 'deletePod', pod: pods[0] }), /is evicted/],
+    [
+      'restarts a second pod',
+      { 'pods.2.state': 'ending' },
+      ({ pods }) => ({ type: 'evict', pod: pods[0] }),
+      /are ready/,
+    ],
+    ['restarts a pod beside a lagging copy', lagging, ({ pods }) => ({ type: 'evict', pod: pods[0] }), /in sync/],
+    ['stops two brokers', {}, () => ({ type: 'scale', replicas: 2 }), /one broker at a time/],
+    ['stops a broker with copies', {}, () => ({ type: 'scale', replicas: 3 }), /holds no copies/],
+    [
+      "deletes a running broker's claim",
+      retired,
+      ({ claims }) => ({ type: 'deleteClaim', claim: claims[3] }),
+      /stopped/,
+    ],
+  ]
+  for (const [what, changes, actionIn, message] of unsafe) {
+    it(`breaks an invariant if it ${what}`, () => {
+      const seen = observed(changes, 4)
+      expect(() => assertSafe(seen, actionIn(seen))).to.throw(message)
+    })
+  }
+
+  it('breaks no invariant when Kubernetes and the brokers contradict each other', () => {
+    const podValues = { state: ['starting', 'started', 'ready', 'ending'], isOutdated: [true], unreadyMs: [0, 99_000] }
+    const values: [string, unknown[]][] = [
+      ...idsBelow(5).flatMap((id): [string, unknown[]][] => [
+        ...Object.entries(podValues).map(([key, some]): [string, unknown[]] => [`pods.${id}.${key}`, some]),
+        [`claims.${id}.membership`, [undefined, 'added', 'draining', 'retired']],
+        [`document.brokers.${id}.state`, ['up', 'down', 'drained']],
+        [`document.brokers.${id}.holds`, [0]],
+      ]),
+      ['document.sets.0.copies.1.state', ['behind']],
+      ['document.sets', [[]]],
+      ['document.brokers', [[]]],
+      ['document.isCutOff', [true]],
+      ['maxUnavailable', [undefined]],
+      ['pods', [[]]],
+      ['replicas', [0, 3, 4, 6]],
+      ['spec.brokers', [3, 4]],
+    ]
+    for (const seed of idsBelow(3000)) {
+      const random = new Random(seed)
+      const changes = values.flatMap(([path, some]) => (random.chance(0.25) ? [[path, random.pick(some)]] : []))
+      expect(() => nextStep(observed(Object.fromEntries(changes), 5)), `seed ${seed}`).not.to.throw()
+    }
+  })
 
   it("holds users back for a cluster's restore, but not for a topic's", () => {
     expect(awaitsRestore(observed(oldArchive))).to.equal(true)
