@@ -5,6 +5,7 @@
  * This is start-time fair queueing. The gate calls nobody: its owner asks `tryPass`, otherwise calls `wait`, and calls
  * `take` after each `done`. Costs are in any one unit, such as milliseconds or bytes.
  */
+import { assert } from '#core/base/errors/assert.js'
 import type { Account, GateName } from './account.js'
 import { LineHeap } from './line-heap.js'
 import { Line, type Waiting } from './line.js'
@@ -88,6 +89,8 @@ export class Gate<Item> {
   /** Lets the next work pass. Returns undefined if nothing waits, or the window has no room for it. */
   take(): Item | undefined {
     const line = this.heap.top
+    // Work whose line is missing from the heap would wait for ever.
+    assert((line === undefined) === (this.waitingCount === 0), 'the heap is empty exactly when no work waits')
     if (line === undefined || !this.hasRoom(line.first!.cost)) return undefined
     const { item, cost, sizeBytes } = line.shift()
     this.waitingCount--

@@ -2,6 +2,7 @@
  * A gate for tasks that run beside each other, and await their turn.
  * Runs on: front-end threads and workers. Touches: nothing.
  */
+import { assert } from '#core/base/errors/assert.js'
 import type { Account } from '../fair/account.js'
 import { Gate, type GateOptions } from '../fair/gate.js'
 
@@ -28,7 +29,11 @@ export class AsyncGate {
   /** Starts the task during the call if the window has room for `size`. The account pays `cost`. */
   async run<Result>(account: Account, task: () => Promise<Result>, size = 1, cost = size): Promise<Result> {
     const { gate } = this
-    if (!gate.tryPass(account, size)) await new Promise<void>((start) => gate.wait(account, start, size))
+    if (!gate.tryPass(account, size)) {
+      // Only the end of another task starts a waiting one.
+      assert(!this.isIdle, 'a task waits only while another is under way')
+      await new Promise<void>((start) => gate.wait(account, start, size))
+    }
     try {
       return await task()
     } finally {

@@ -2,12 +2,13 @@
  * A gate whose lanes keep their order even if their account changes, and that notices when it is shared.
  * Runs on: front-end threads. Touches: nothing. Its owner decides how much may be under way.
  */
+import { assert } from '#core/base/errors/assert.js'
 import { type Account, brokerAccount, type GateName } from '../fair/account.js'
 import { Gate } from '../fair/gate.js'
 
 export interface LaneItem {
   readonly lane: object
-  /** The memory that it holds while it waits. */
+  /** The memory that it holds while it waits. It must be above 0. */
   readonly sizeBytes: number
 }
 
@@ -18,7 +19,7 @@ const principalsShareForMs = 60_000
 export class OrderedGate<Item extends LaneItem> {
   private readonly gate: Gate<Item>
   /** A lane stays with the account of its first item until it is empty. */
-  private readonly lanes = new Map<object, { readonly account: Account; sizeBytes: number }>()
+  private readonly lanes = new Map<object, { readonly account: Account; sizeBytes: number; last: Item }>()
   private lastAccount: Account | undefined
   private lastUsedMs = Number.NEGATIVE_INFINITY
   private sharedUntilMs = Number.NEGATIVE_INFINITY
@@ -73,9 +74,10 @@ export class OrderedGate<Item extends LaneItem> {
   }
 
   wait(account: Account, item: Item, cost: number): void {
-    const lane = this.lanes.get(item.lane) ?? { account, sizeBytes: 0 }
+    const lane = this.lanes.get(item.lane) ?? { account, sizeBytes: 0, last: item }
     this.lanes.set(item.lane, lane)
     lane.sizeBytes += item.sizeBytes
+    lane.last = item
     this.gate.wait(lane.account, item, cost, item.sizeBytes, item.lane)
   }
 
@@ -88,6 +90,8 @@ export class OrderedGate<Item extends LaneItem> {
     const item = this.gate.take()!
     const lane = this.lanes.get(item.lane)!
     lane.sizeBytes -= item.sizeBytes
+    // A lane must keep its order, or a producer's batches would swap places.
+    assert((lane.sizeBytes === 0) === (item === lane.last), "a lane's newest item leaves last")
     if (lane.sizeBytes === 0) this.lanes.delete(item.lane)
     return item
   }
