@@ -6,6 +6,7 @@
  * only between transactions, and a partition counts as in progress until its transaction has ended.
  */
 import { setMaxListeners } from 'node:events'
+import { assert } from '#core/base/errors/assert.js'
 import { backoffMs } from '#core/client/backoff.js'
 import type { ConsumerFeed, FeedPart, Taken, TransactionalMember } from '../../consumer-feed.js'
 import { commitOffsets, gatherMs, maxPartitions, rebalances } from '../../transactions/offsets-in-transaction.js'
@@ -149,6 +150,8 @@ class FlowRun implements ReaderHost, UpkeepHost {
     const { feed, batches, ownedParts } = this
     for (const owned of this.tasks) {
       if (!owned.isLeaving) continue
+      // The next owner starts from the committed offsets, so no work of this one may be committed later.
+      assert(!this.inHand.has(owned), 'a task leaves only between transactions')
       owned.close()
       this.tasks.delete(owned)
       for (const { part } of owned.readers) ownedParts.delete(part)

@@ -3,6 +3,7 @@
  * Runs on: main thread of clients. Touches: the consumer's feed.
  */
 import { setMaxListeners } from 'node:events'
+import { assert } from '#core/base/errors/assert.js'
 import type { OffsetToCommit } from '#core/wire/protocol/codecs.generated.js'
 import type { FeedPart } from '../../consumer-feed.js'
 import type { Transaction } from '../../transaction-types.js'
@@ -33,7 +34,8 @@ export class OwnedTask {
   private isNew = true
   private announced = ''
   private announcedAtMs = 0
-  private committing: readonly OffsetToCommit[] = []
+  /** The offsets that the open transaction has of this task, and the number of changed keys at that time. */
+  private committing: { readonly offsets: readonly OffsetToCommit[]; readonly changedCount: number } | undefined
 
   /** `parts` has the task's partition of each source that has one. */
   constructor(context: RunContext, host: ReaderHost, stage: Stage, parts: readonly FeedPart[]) {
@@ -99,13 +101,15 @@ export class OwnedTask {
    * only the group's check of them stops a former owner from committing state.
    */
   writeState(tx: Transaction): readonly OffsetToCommit[] {
-    const { partition, stores } = this.task
+    const { partition, stores, output } = this.task
+    // Offsets are committed only together with the output of their records.
+    assert(output.length === 0, "a task's output is written before its offsets")
     for (const { topic, changed } of stores.values()) {
       for (const cell of changed) {
         if (cell.stored !== cell.committed) tx.write({ topic, partition, key: cell.id, value: cell.text })
       }
     }
-    this.committing = this.readers.map(({ part: { topicId, position }, input }) => {
+    const offsets = this.readers.map(({ part: { topicId, position }, input }) => {
       return {
         topicId,
         partition,
@@ -114,18 +118,26 @@ export class OwnedTask {
         metadata: offsetMetadata(input.timeMs, this.task),
       }
     })
-    return this.committing
+    this.committing = { offsets, changedCount: this.changedCount }
+    return offsets
   }
 
   commit(): void {
+    const { committing } = this
+    // Whatever counts as committed here is never written again, so the transaction must have had all of it.
+    assert(committing !== undefined, 'a task commits only after its offsets were written')
+    const isUnchanged = this.task.output.length === 0 && this.changedCount === committing.changedCount
+    assert(isUnchanged, "a task doesn't change between writing its offsets and its commit")
+    this.committing = undefined
     this.context.reporter.committed(this.task, Date.now())
     this.task.commit()
     this.isNew = false
-    for (const [index, reader] of this.readers.entries()) reader.committedOffset = this.committing[index]!.offset
+    for (const [index, reader] of this.readers.entries()) reader.committedOffset = committing.offsets[index]!.offset
   }
 
   abort(): void {
     this.task.abort()
+    this.committing = undefined
     this.announced = ''
     this.hasMore = true
     for (const reader of this.readers) reader.rewind()
@@ -134,6 +146,10 @@ export class OwnedTask {
   close(): void {
     this.dropping.abort()
     for (const reader of this.readers) reader.rewind()
+  }
+
+  private get changedCount(): number {
+    return [...this.task.stores.values()].reduce((sum, { changed }) => sum + changed.length, 0)
   }
 
   /** Returns undefined if there is no record, or if an older one may still be on its way. */
