@@ -2,6 +2,7 @@
  * What a class of connector provides, and what it gets from its worker.
  * Runs on: main. Touches: nothing.
  */
+import { AssertionError } from '#core/base/errors/assert.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { SettingRows, Settings } from './settings.js'
 import type { Store } from './store.js'
@@ -94,7 +95,7 @@ const transientNames = /^(PRODUCER_FENCED|INVALID_PRODUCER_|INVALID_TXN|TRANSACT
 export function isTransient(error: unknown): boolean {
   if (StreamBusError.is(error)) return error.retriable || transientNames.test(error.name)
   if (error instanceof Error && 'severity' in error && 'code' in error) return transientStates.test(String(error.code))
-  return !(error instanceof TypeError || error instanceof RangeError || error instanceof SyntaxError)
+  return ![AssertionError, TypeError, RangeError, SyntaxError].some((kind) => error instanceof kind)
 }
 
 export function reasonOf(error: unknown): string {
