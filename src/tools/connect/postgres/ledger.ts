@@ -5,6 +5,7 @@
  */
 import { randomUUID } from 'node:crypto'
 import { gunzipSync, gzipSync } from 'node:zlib'
+import { assert } from '#core/base/errors/assert.js'
 import type { Producer, Transaction } from '#src/client/index.js'
 import type { Gap, Task } from '../connector.js'
 import { lsnOf, lsnText } from './pgoutput.js'
@@ -23,6 +24,8 @@ export class Ledger {
   readonly server: Server
   /** The slot may forget the log before this. */
   confirmedLsn: bigint
+  /** Whether the open transaction has records. Whoever writes one sets it. */
+  hasRecords = false
   /** Partitions with old rows whose changes the stream has sent since they were attached, before their copy. */
   readonly earlyPartitions = new Set<number>()
   /** A table's changes are held back from this commit on, while it is being copied. */
@@ -33,6 +36,8 @@ export class Ledger {
   private readonly task: Task
   private readonly producer: Producer
   private readonly waiters = new Set<() => void>()
+  /** The cursors in the last position that this ledger has stored, beginning with the position's own. */
+  private storedCursors: readonly Cursor[] = []
   private last: Promise<unknown> = Promise.resolve()
 
   private constructor(task: Task, producer: Producer, position: Position, server: Server) {
@@ -58,22 +63,50 @@ export class Ledger {
     const { position } = this
     const committed = this.last.then(async () => {
       signal.throwIfAborted()
-      const isStored = await this.producer.transaction(async (tx) => {
-        if ((await work(tx)) === false) return false
+      const cursors = await this.producer.transaction(async (tx) => {
+        this.hasRecords = false
+        if ((await work(tx)) === false) {
+          // After a restart, records without their position would be sent again.
+          assert(!this.hasRecords, 'records are committed only together with the position')
+          return undefined
+        }
         for (const id of this.unstoredShapes)
           tx.write(store.positionRecord(`${name}/${id}`, packed(this.shapes.get(id))))
         this.unstoredShapes.clear()
         position.version = position.tables.some(({ copy, behind }) => copy ?? behind) ? 2 : 1
         tx.write(store.positionRecord(name, position))
-        return true
+        return this.checkedCursors()
       })
-      if (!isStored) return
-      this.confirmedLsn = lsnOf(lowestOf(position).lsn)
+      if (cursors === undefined) return
+      this.storedCursors = cursors
+      this.confirm(lsnOf(lowestOf(position).lsn))
       this.task.reportGaps(gapsOf(position))
       for (const wake of this.waiters) wake()
     })
     this.last = committed
     return committed
+  }
+
+  /** Returns copies of the cursors that are about to be stored. */
+  private checkedCursors(): Cursor[] {
+    const { position, storedCursors } = this
+    const all = [position, ...position.tables.flatMap(({ behind }) => behind ?? [])]
+    // Only a run's first commit may move back, after a failover or with a new slot.
+    if (storedCursors.length > 0) {
+      // Otherwise changes would be sent twice.
+      assert(!isBefore(position, storedCursors[0]!), 'the position never moves back')
+      // PostgreSQL skips what was confirmed, without an error.
+      const isKept = all.every(({ lsn }) => lsnOf(lsn) >= this.confirmedLsn)
+      assert(isKept, 'no table waits for changes that the slot may have forgotten')
+    }
+    return all.map(({ lsn, changes }) => ({ lsn, changes }))
+  }
+
+  private confirm(confirmedLsn: bigint): void {
+    // After a restart, the slot must still have the log from each stored cursor on.
+    const isStored = this.storedCursors.every(({ lsn }) => confirmedLsn <= lsnOf(lsn))
+    assert(isStored, 'the slot is confirmed only up to what is stored')
+    this.confirmedLsn = confirmedLsn
   }
 
   /** Waits until `condition` holds between two commits, or the time is up. */

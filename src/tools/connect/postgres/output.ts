@@ -40,6 +40,7 @@ export class Output {
 
   /** Returns undefined if more may be written at once, or else a promise to wait for. */
   write(tx: Transaction, records: readonly ProducerRecord[], table: Source): Promise<void> | undefined {
+    this.ledger.hasRecords ||= records.length > 0
     for (const record of records) if (!this.isPlain(record)) return this.writeCarefully(tx, records, table)
     let hasRoom = true
     for (const record of records) hasRoom = tx.write(record)
