@@ -24,6 +24,10 @@ export class TestWorker extends Program {
     const options = ['--server', server, '--config', `${folder}/connectors.yaml`, '--port', '0', ...args]
     super([process.execPath, 'bin/streambus.js', 'connect', ...options], { env })
     void this.ended.then(() => rmSync(folder, { recursive: true }))
+    // The uncaught error fails the running test, which would otherwise time out or restart the connector.
+    this.child.stderr.on('data', (lines: string) => {
+      if (lines.includes('invariant broken')) throw new Error(lines)
+    })
   }
 
   logs(line: string, times = 1): Promise<void> {
