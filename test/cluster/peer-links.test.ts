@@ -327,18 +327,18 @@ describe('links between brokers', () => {
     for (const { peers } of all) peers.dial(all.map(({ address }) => address))
     await until('the direct link', () => goVia(undefined))
     one.peers.disturb([{ brokers: [2], direction: 'out', untilMs: Date.now() + 60_000 }])
-    await until('the tunnel', () => goVia(3))
+    await until('the relay', () => goVia(3))
     expect(linkOf(one, two)!.fault).to.equal('unreachable')
     const payload = noise(3_000_001)
     first.send(PeerFrameType.raft, 2, payload)
     second.send(PeerFrameType.bulk, 1, payload)
     await second.receives(PeerFrameType.raft, 1, payload)
     await first.receives(PeerFrameType.bulk, 2, payload)
-    // The delay keeps packets in the tunnel while newer ones could take the direct way.
+    // The delay keeps packets in the relay while newer ones could take the direct way.
     one.peers.disturb([{ brokers: [3], direction: 'both', delayMs: 30, untilMs: Date.now() + 60_000 }])
     const sender = setInterval(() => ends.forEach(({ send }) => send()), 1)
     cleanUps.push(() => clearInterval(sender))
-    await until('the tunnels are closed', () => goVia(undefined) && ends.every(({ open }) => open.size <= 2))
+    await until('the relays are closed', () => goVia(undefined) && ends.every(({ open }) => open.size <= 2))
     clearInterval(sender)
     for (const [index, { used, sentCount }] of ends.entries()) {
       const { received } = ends[1 - index]!
@@ -354,7 +354,7 @@ describe('links between brokers', () => {
     const shard = attachShard(one)
     await link(one, three)
     await link(three, two)
-    await until('the tunnel', () => linkOf(one, two)?.via === 3 && linkOf(two, one)?.via === 3)
+    await until('the relay', () => linkOf(one, two)?.via === 3 && linkOf(two, one)?.via === 3)
     two.peers.handle('echo', (message) => message)
     expect(await one.peers.ask(2, 'echo', 'through', 30_000)).to.equal('through')
     await two.peers.stop()

@@ -2,10 +2,10 @@
  * Moves packets of forwarded requests between main and the sockets. Each connection of that lane is one channel.
  * Runs on: peer worker. Touches: main's port, connections.
  *
- * A tunnel's channel can move to a direct connection without the main thread noticing. Each side holds its packets
- * until the other has read everything sent through the tunnel. The direct connection's own unused channel is closed.
+ * A relay's channel can move to a direct connection without the main thread noticing. Each side holds its packets
+ * until the other has read everything sent through the relay. The direct connection's own unused channel is closed.
  *
- *   through the tunnel:  the dialler sends `move`, and the other side answers `move`
+ *   through the relay:  the dialler sends `move`, and the other side answers `move`
  *   directly:            the dialler sends `resume`, and the other side answers `resume`
  */
 import { peerLimits } from '#core/base/config/peer-limits.js'
@@ -78,18 +78,18 @@ export class ChannelRelay {
   }
 
   /**
-   * Moves a tunnel's channel to one of `candidates`, unless that one has an older channel, because the main thread uses
-   * the oldest. `onDone` is called at least once when the tunnel can be closed.
+   * Moves a relay's channel to one of `candidates`, unless that one has an older channel, because the main thread uses
+   * the oldest. `onDone` is called at least once when the relay can be closed.
    */
-  move(tunnel: Connection, candidates: readonly Connection[], onDone: () => void): void {
-    const channel = this.byConnection.get(tunnel)
+  move(relay: Connection, candidates: readonly Connection[], onDone: () => void): void {
+    const channel = this.byConnection.get(relay)
     // Each side picks the connection that it dialled, so that two moves don't collide.
     const target = candidates.find(({ isDialled }) => isDialled) ?? candidates[0]
     const replaced = target && this.byConnection.get(target)
     if (channel === undefined || replaced === undefined || replaced.number < channel.number) return onDone()
     channel.move = { target: replaced.connection, onDone }
     channel.held = []
-    channel.peer.sendOn(tunnel, Kind.move, noBytes)
+    channel.peer.sendOn(relay, Kind.move, noBytes)
     setTimeout(() => {
       if (channel.move !== undefined) channel.connection.close('STUCK')
       onDone()
@@ -116,7 +116,7 @@ export class ChannelRelay {
     else this.resume(moving, connection, connection.id)
   }
 
-  /** `id` identifies the tunnel in the request, and the direct connection in the response. */
+  /** `id` identifies the relay in the request, and the direct connection in the response. */
   private resume(channel: Channel, target: Connection, id = channel.connection.id): void {
     const { peer, held = [] } = channel
     this.byConnection.delete(channel.connection)

@@ -30,11 +30,11 @@ export class Connection {
   readonly isDialled: boolean
   /** The body is valid only during the call. */
   onFrame: (kind: number, body: Buffer) => void = () => undefined
-  /** Set on the third broker of a tunnel, which doesn't parse frames. The bytes are valid only during the call. */
+  /** Set on the third broker of a relay, which doesn't parse frames. The bytes are valid only during the call. */
   onBytes: ((bytes: Uint8Array) => void) | undefined
   /** Called when the send queue has become empty. */
   onDrain: (() => void) | undefined
-  /** The third broker, if this is an end of a tunnel. */
+  /** The third broker, if this is an end of a relay. */
   via: number | undefined
   /** Set by the handshake. */
   prover: Prover | undefined

@@ -6,7 +6,7 @@
  *   listener:            greeting          proof   welcome or refusal
  *
  * A proof is an HMAC over its sender's role, the TLS channel, and the transcript so far. The listener proves second, so
- * an unauthenticated dialler gets nothing from which to guess the secret. The ends of a tunnel share no TLS channel.
+ * an unauthenticated dialler gets nothing from which to guess the secret. The ends of a relay share no TLS channel.
  * Each has authenticated the third broker, so their proofs cover its id instead.
  */
 import { createHash, createHmac, randomBytes, timingSafeEqual } from 'node:crypto'
@@ -16,14 +16,14 @@ import { wrongSecretWords } from '#core/base/errors/released-words.js'
 import type { PeerIdentity, Refusal, RefusalCause } from '#core/threads/mailbox/peer-messages.js'
 import type { Connection, Prover } from './connection.js'
 import { isRefusal } from './refusal-frames.js'
-import { jsonBytes, Kind, lanes, noBytes, objectIn, peerProtocol, tunnelLane } from './wire.js'
+import { jsonBytes, Kind, lanes, noBytes, objectIn, peerProtocol, relayLane } from './wire.js'
 
 export interface Introduction extends PeerIdentity {
   /** A new random id for each start of a broker. */
   readonly processId: string
   /** Increases with each change of the identity. */
   readonly revision: number
-  /** Whether the broker supports heartbeats and tunnels, as releases from 0.11 on do. */
+  /** Whether the broker supports heartbeats and relays, as releases from 0.11 on do. */
   readonly canRelay: boolean
 }
 
@@ -105,8 +105,8 @@ export class Handshake {
         'other',
       )
     }
-    const isTunnel = lane === tunnelLane && this.connection.via === undefined
-    if (!lanes.includes(lane as number) && !isTunnel) return this.connection.close('MALFORMED')
+    const isRelay = lane === relayLane && this.connection.via === undefined
+    if (!lanes.includes(lane as number) && !isRelay) return this.connection.close('MALFORMED')
     this.note(body)
     this.expected = Kind.proof
     if (this.connection.isDialled) this.prove('dialler')

@@ -26,8 +26,8 @@ import { SecretRotation } from './secret-rotation.js'
 import { ShardRelay } from './shard-relay.js'
 import { SilenceNotices } from './silence-notices.js'
 import { type Endpoint, Sockets } from './sockets.js'
-import { Tunnels } from './tunnels.js'
-import { jsonBytes, Kind, Lane, objectIn, tunnelLane } from './wire.js'
+import { Relays } from './relays.js'
+import { jsonBytes, Kind, Lane, objectIn, relayLane } from './wire.js'
 
 /** Larger metadata messages are snapshots, and heartbeats must not queue behind them. */
 const bulkyBytes = 256 * 1024
@@ -46,12 +46,12 @@ export class PeerThread implements DiallerHost, PeerHost {
   private readonly admission: Admission
   private readonly rotation: SecretRotation
   private readonly channels: ChannelRelay
-  private readonly tunnels: Tunnels
+  private readonly relays: Relays
   private readonly notices: SilenceNotices
   private readonly sources: ReplySource[] = []
   private readonly pump: ReplyPump
   private readonly ticker: NodeJS.Timeout
-  private relays: readonly ShardRelay[] = []
+  private shardRelays: readonly ShardRelay[] = []
   private isStopped = false
 
   constructor(settings: PeerSettings, metadataPort: MessagePort, say: SendToMain) {
@@ -63,8 +63,8 @@ export class PeerThread implements DiallerHost, PeerHost {
     this.rotation = new SecretRotation(this.admission, this.peers, say)
     this.channels = new ChannelRelay(say, this.admission.warnings)
     const { peers, sockets, admission, channels, faults } = this
-    this.tunnels = new Tunnels({ peers, sockets, admission, channels, faults, open: this.open.bind(this) })
-    this.notices = new SilenceNotices(peers, metadataPort, () => this.relays)
+    this.relays = new Relays({ peers, sockets, admission, channels, faults, open: this.open.bind(this) })
+    this.notices = new SilenceNotices(peers, metadataPort, () => this.shardRelays)
     this.pump = new ReplyPump(eventLoop, settings.doorbell, this.sources, {
       onTurn: () => undefined,
       afterDrain: () => undefined,
@@ -73,7 +73,7 @@ export class PeerThread implements DiallerHost, PeerHost {
     this.ticker = setInterval(() => {
       this.nowMs += tickMs
       for (const peer of peers.values()) peer.tick()
-      this.tunnels.tick(this.nowMs)
+      this.relays.tick(this.nowMs)
       this.notices.tick()
     }, tickMs)
     metadataPort.on('message', ({ brokerId, bytes }: Required<MetadataPacket>) => {
@@ -82,7 +82,7 @@ export class PeerThread implements DiallerHost, PeerHost {
   }
 
   get reaches(): readonly number[] {
-    return this.tunnels.reaches
+    return this.relays.reaches
   }
 
   async start(): Promise<void> {
@@ -141,7 +141,7 @@ export class PeerThread implements DiallerHost, PeerHost {
 
   ended({ brokerId, processId }: Introduction): void {
     const peer = this.peers.get(brokerId)
-    // While a tunnel works, the refusal may come from a firewall. The third broker reports a real exit.
+    // While a relay works, the refusal may come from a firewall. The third broker reports a real exit.
     if (peer?.introduction.processId !== processId || peer.via !== undefined) return
     this.reportEnd(brokerId)
     const body = jsonBytes({ processId })
@@ -165,7 +165,7 @@ export class PeerThread implements DiallerHost, PeerHost {
     const { brokerId } = peer
     if (kind === Kind.shard) {
       if (body.length < PeerFrame.payloadAt) return connection.close('MALFORMED')
-      const relay = this.relays[body.readUInt32LE(PeerFrame.slotAt) % this.relays.length]
+      const relay = this.shardRelays[body.readUInt32LE(PeerFrame.slotAt) % this.shardRelays.length]
       relay?.deliver(lane === Lane.bulk ? PeerFrameType.bulk : PeerFrameType.raft, brokerId, body)
     } else if (kind === Kind.packet || kind === Kind.move || kind === Kind.resume) {
       this.channels.received(connection, kind, body)
@@ -193,7 +193,7 @@ export class PeerThread implements DiallerHost, PeerHost {
 
   private reportEnd(brokerId: number): void {
     const frame = new Uint8Array(PeerFrame.payloadAt)
-    for (const relay of this.relays) relay.deliver(PeerFrameType.brokerDown, brokerId, frame)
+    for (const relay of this.shardRelays) relay.deliver(PeerFrameType.brokerDown, brokerId, frame)
     this.metadataPort.postMessage({ brokerId } satisfies MetadataPacket)
   }
 
@@ -220,7 +220,7 @@ export class PeerThread implements DiallerHost, PeerHost {
     if (!this.rotation.isProved(connection)) return connection.close('RENEWED')
     const conflict = admission.conflictOf(other)
     if (conflict !== undefined) return admission.refuse(connection, other, conflict)
-    if (lane === tunnelLane) return this.tunnels.accept(connection, other)
+    if (lane === relayLane) return this.relays.accept(connection, other)
     this.sockets.admit(connection)
     const peer = this.peerFor(other)
     this.noteAdmitted(peer, other)
@@ -262,8 +262,8 @@ export class PeerThread implements DiallerHost, PeerHost {
   }
 
   private attachShards(rings: readonly PeerRings[]): void {
-    this.relays = rings.map((ofShard) => new ShardRelay(ofShard, this.peers))
-    this.sources.push(...this.relays)
+    this.shardRelays = rings.map((ofShard) => new ShardRelay(ofShard, this.peers))
+    this.sources.push(...this.shardRelays)
     this.pump.kick()
   }
 
@@ -274,7 +274,7 @@ export class PeerThread implements DiallerHost, PeerHost {
     this.sockets.close()
     for (const source of this.sources) source.drain(Number.POSITIVE_INFINITY)
     for (const peer of this.peers.values()) for (const connection of peer.connections) connection.finish('STOPPED')
-    this.tunnels.close()
+    this.relays.close()
     clearInterval(this.ticker)
     this.pump.stop()
     this.metadataPort.close()

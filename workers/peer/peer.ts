@@ -33,7 +33,7 @@ export class Peer implements RouteOwner {
   lastVia: number | undefined
   private readonly host: PeerHost
   /** Keyed by the id of the third broker. */
-  private readonly tunnels = new Map<number, Route>()
+  private readonly relays = new Map<number, Route>()
   private readonly choice = new RouteChoice()
   private inUse: Route
   private measuredMs = Number.NEGATIVE_INFINITY
@@ -57,7 +57,7 @@ export class Peer implements RouteOwner {
   }
 
   get routes(): Route[] {
-    return [this.direct, ...this.tunnels.values()]
+    return [this.direct, ...this.relays.values()]
   }
 
   get connections(): Connection[] {
@@ -65,14 +65,14 @@ export class Peer implements RouteOwner {
   }
 
   healthVia(via: number | undefined): Health {
-    return (via === undefined ? undefined : this.tunnels.get(via)?.health) ?? 'failed'
+    return (via === undefined ? undefined : this.relays.get(via)?.health) ?? 'failed'
   }
 
   add(connection: Connection, lane: number): void {
     const { via } = connection
-    if (via !== undefined && !this.tunnels.has(via)) {
-      // A tunnel is subject to the injected faults of the link to its third broker.
-      this.tunnels.set(via, new Route(via, this, this.host, this.host.faults.of(via)))
+    if (via !== undefined && !this.relays.has(via)) {
+      // A relay is subject to the injected faults of the link to its third broker.
+      this.relays.set(via, new Route(via, this, this.host, this.host.faults.of(via)))
     }
     this.routeOf(connection)!.add(connection, lane)
   }
@@ -88,9 +88,9 @@ export class Peer implements RouteOwner {
 
   tick(): void {
     for (const route of this.routes) route.tick()
-    if (this.tunnels.size === 0) return
+    if (this.relays.size === 0) return
     this.choose()
-    for (const [via, route] of this.tunnels) if (route.connections.length === 0) this.tunnels.delete(via)
+    for (const [via, route] of this.relays) if (route.connections.length === 0) this.relays.delete(via)
   }
 
   close(code: string): void {
@@ -103,7 +103,7 @@ export class Peer implements RouteOwner {
 
   healthChanged(route: Route): void {
     this.choose()
-    // Forwarded requests must not wait on a failed tunnel. If it is still needed, it is dialled again.
+    // Forwarded requests must not wait on a failed relay. If it is still needed, it is dialled again.
     if (route !== this.direct && route.health === 'failed') route.close('STUCK')
   }
 
@@ -114,13 +114,13 @@ export class Peer implements RouteOwner {
   }
 
   private routeOf({ via }: Connection): Route | undefined {
-    return via === undefined ? this.direct : this.tunnels.get(via)
+    return via === undefined ? this.direct : this.relays.get(via)
   }
 
   private choose(): void {
-    const { choice, direct, tunnels, inUse: before, isUp: wasUp } = this
-    choice.step(direct.health, new Map([...tunnels].map(([via, { health }]) => [via, health])), this.host.nowMs)
-    this.inUse = choice.via === undefined ? direct : tunnels.get(choice.via)!
+    const { choice, direct, relays, inUse: before, isUp: wasUp } = this
+    choice.step(direct.health, new Map([...relays].map(([via, { health }]) => [via, health])), this.host.nowMs)
+    this.inUse = choice.via === undefined ? direct : relays.get(choice.via)!
     this.isUp = this.inUse.health !== 'failed'
     if (this.isUp) this.lastVia = choice.via
     if (this.inUse === before && this.isUp === wasUp) return

@@ -36,7 +36,7 @@ export class SecretRotation {
         else connection.close('RENEWED')
       }
     }
-    // A third broker can read what it relays, so its tunnels end with its own connections.
+    // A third broker can read what it passes on, so its relays end with its own connections.
     for (const route of peers.flatMap(({ routes }) => routes)) {
       if (route.via !== undefined && !this.peers.get(route.via)?.connections.length) route.close('RENEWED')
     }

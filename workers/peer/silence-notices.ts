@@ -18,19 +18,19 @@ const lastNoticeMs = 10 * tickMs
 export class SilenceNotices {
   private readonly peers: ReadonlyMap<number, Peer>
   private readonly metadataPort: MessagePort
-  private readonly relays: () => readonly ShardRelay[]
+  private readonly shardRelays: () => readonly ShardRelay[]
   /** For each broker, the number of consecutive ticks for which it has been silent or down. */
   private readonly silentTicks = new Map<number, number>()
 
-  constructor(peers: ReadonlyMap<number, Peer>, metadataPort: MessagePort, relays: () => readonly ShardRelay[]) {
+  constructor(peers: ReadonlyMap<number, Peer>, metadataPort: MessagePort, shardRelays: () => readonly ShardRelay[]) {
     this.peers = peers
     this.metadataPort = metadataPort
-    this.relays = relays
+    this.shardRelays = shardRelays
   }
 
   tick(): void {
     let isAnyStalled = false
-    for (const relay of this.relays()) if (relay.lookForStall()) isAnyStalled = true
+    for (const relay of this.shardRelays()) if (relay.lookForStall()) isAnyStalled = true
     for (const peer of this.peers.values()) {
       if (isAnyStalled) peer.send(Lane.control, Kind.stalled, noBytes)
       const { brokerId, silentMs, isUp } = peer
@@ -51,6 +51,6 @@ export class SilenceNotices {
   private notifyShards(brokerId: number, silentMs: number): void {
     const frame = Buffer.alloc(PeerFrame.payloadAt)
     frame.writeUInt32LE(silentMs, PeerFrame.silentMsAt)
-    for (const relay of this.relays()) relay.deliver(PeerFrameType.brokerSilent, brokerId, frame)
+    for (const relay of this.shardRelays()) relay.deliver(PeerFrameType.brokerSilent, brokerId, frame)
   }
 }

@@ -1,5 +1,5 @@
 /**
- * The third broker's part of a tunnel: it dials the far end, and then copies bytes between the two connections.
+ * The third broker's part of a relay: it dials the far end, and then copies bytes between the two connections.
  * Runs on: peer worker. Touches: those connections.
  */
 import { peerLimits } from '#core/base/config/peer-limits.js'
@@ -10,8 +10,8 @@ import { Kind, noBytes } from './wire.js'
 
 export interface SpliceHost {
   readonly faults: FaultyLinks
-  /** Dials a connection for a tunnel. `onAdmitted` is called only if that same process responds. */
-  dialTunnel(peer: Peer, onAdmitted: () => void): Connection
+  /** Dials a connection for a relay. `onAdmitted` is called only if that same process responds. */
+  dialRelay(peer: Peer, onAdmitted: () => void): Connection
   warn(message: string): void
 }
 
@@ -20,8 +20,8 @@ interface End {
   readonly connection: Connection
 }
 
-/** Whether a tunnel can begin or end at that broker. */
-export function canTunnelTo(peer: Peer): boolean {
+/** Whether a relay can begin or end at that broker. */
+export function canRelayTo(peer: Peer): boolean {
   return peer.canRelay && peer.endpoint !== undefined && peer.direct.health === 'good'
 }
 
@@ -33,15 +33,15 @@ export class Splices {
     this.host = host
   }
 
-  /** `from` has asked on `connection` for a tunnel to `to`. The far end is always dialled directly. */
+  /** `from` has asked on `connection` for a relay to `to`. The far end is always dialled directly. */
   open(from: Peer | undefined, connection: Connection, to: Peer | undefined): void {
-    if (from === undefined || to === undefined || from === to || !canTunnelTo(to)) return connection.close('REFUSAL')
+    if (from === undefined || to === undefined || from === to || !canRelayTo(to)) return connection.close('REFUSAL')
     if (this.all.size >= peerLimits.relayedConnections) {
       this.host.warn(`can't pass on more than ${peerLimits.relayedConnections} connections. Repair the broken links.`)
       return connection.close('CROWDED')
     }
     const near = { peer: from, connection }
-    const far: End = { peer: to, connection: this.host.dialTunnel(to, () => this.join(near, far)) }
+    const far: End = { peer: to, connection: this.host.dialRelay(to, () => this.join(near, far)) }
     const ends = [near, far] as const
     this.all.add(ends)
     for (const end of ends) {
@@ -52,7 +52,7 @@ export class Splices {
     }
   }
 
-  /** Closes the tunnels of failed ends, because an end that has vanished or is now refused won't close them itself. */
+  /** Closes the relays of failed ends, because an end that has vanished or is now refused won't close them itself. */
   tick(): void {
     for (const ends of this.all) {
       if (ends.some(({ peer }) => peer.direct.health === 'failed')) ends[0].connection.close('SILENT')
@@ -75,7 +75,7 @@ export class Splices {
     const write = (bytes: Uint8Array): void => {
       if (target.sendBytes(bytes) >= peerLimits.relayQueueBytes) source.socket.pause()
     }
-    // Nothing may follow a gap, so an injected cut ends the tunnel.
+    // Nothing may follow a gap, so an injected cut ends the relay.
     const leave = (bytes: Uint8Array): void => {
       if (!outbound.isActive) write(bytes)
       else if (!outbound.pass(bytes, write)) source.close('SILENT')

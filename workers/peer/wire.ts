@@ -36,12 +36,12 @@ export const Kind = {
   packet: 12,
   /** This and all later kinds are sent only to brokers that announce `canRelay`. See heartbeat.ts. */
   heartbeat: 13,
-  /** `relay` and `spliced` set up a tunnel. See tunnels.ts. */
+  /** These two set up a relay. See relays.ts. */
   relay: 14,
   spliced: 15,
-  /** From the third broker of a tunnel: the process at the far end has ended. */
+  /** From the third broker of a relay: the process at the far end has ended. */
   ended: 16,
-  /** `move` and `resume` move a channel out of a tunnel. See channel-relay.ts. */
+  /** `move` and `resume` move a channel out of a relay. See channel-relay.ts. */
   move: 17,
   resume: 18,
   /** An empty liveness frame between two heartbeats. Unlike `keepAlive`, it is subject to injected faults. */
@@ -57,8 +57,8 @@ export const Kind = {
 /** Each lane has its own connection, so that no kind of traffic queues behind another. */
 export const Lane = { control: 0, raft: 1, bulk: 2, forward: 3 } as const
 export const lanes: readonly number[] = Object.values(Lane)
-/** In a greeting, marks the connection as one half of a tunnel. */
-export const tunnelLane = 4
+/** In a greeting, marks the connection as one half of a relay. */
+export const relayLane = 4
 
 export const noBytes = Buffer.alloc(0)
 

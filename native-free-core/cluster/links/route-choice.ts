@@ -17,9 +17,9 @@ export class RouteChoice {
   private goodSinceMs: number | undefined
   private returnedMs = Number.NEGATIVE_INFINITY
 
-  /** Call this on every tick, and whenever a route's health changes. `tunnels` is keyed by the third broker's id. */
-  step(direct: Health, tunnels: ReadonlyMap<number, Health>, nowMs: number): void {
-    const inUse = this.via === undefined ? direct : (tunnels.get(this.via) ?? 'failed')
+  /** Call this on every tick, and whenever a route's health changes. `relays` is keyed by the third broker's id. */
+  step(direct: Health, relays: ReadonlyMap<number, Health>, nowMs: number): void {
+    const inUse = this.via === undefined ? direct : (relays.get(this.via) ?? 'failed')
     this.goodSinceMs = direct === 'good' ? (this.goodSinceMs ?? nowMs) : undefined
     if (this.goodSinceMs !== undefined) {
       if (this.via === undefined || (inUse === 'good' && nowMs - this.goodSinceMs < this.holdMs)) return
@@ -28,7 +28,7 @@ export class RouteChoice {
       return
     }
     if (inUse === 'good') return
-    const better = [...tunnels].find(([, health]) => health === 'good')?.[0]
+    const better = [...relays].find(([, health]) => health === 'good')?.[0]
     if (better === undefined && inUse === 'suspect') return
     if (better !== undefined && this.via === undefined) this.lengthenHold(nowMs)
     this.via = better

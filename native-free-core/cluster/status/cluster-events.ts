@@ -122,8 +122,8 @@ export class ClusterEvents {
       this.links.set(trouble, { ends, sinceMs })
       if (this.troubles.has(trouble) || this.nowMs - sinceMs < brokenAfterMs) continue
       this.troubles.set(trouble, sinceMs)
-      const detour = via === undefined ? '' : `; traffic goes through broker ${via}`
-      this.note('warn', `the link between ${listed('broker', ends)} broke (${fault})${detour}`)
+      const relayText = via === undefined ? '' : `; traffic goes through broker ${via}`
+      this.note('warn', `the link between ${listed('broker', ends)} broke (${fault})${relayText}`)
     }
     for (const [trouble, { ends, sinceMs }] of this.links) {
       if (broken.has(trouble)) continue

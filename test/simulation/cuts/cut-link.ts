@@ -80,9 +80,9 @@ export class CutLink {
     const { to, ends, choice } = this
     if (ends.get(undefined)?.far === undefined && nowMs >= this.dialMs) this.dialMs = nowMs + this.dial(nowMs)
     for (const [via, end] of ends) end.tick(network.passes(to, id, via), network.works(id, to, via), nowMs)
-    this.keepTunnel(nowMs)
-    const tunnels = [...ends].flatMap(([via, { health }]) => (via === undefined ? [] : [[via, health] as const]))
-    choice.step(this.healthVia(), new Map(tunnels), nowMs)
+    this.keepRelay(nowMs)
+    const relays = [...ends].flatMap(([via, { health }]) => (via === undefined ? [] : [[via, health] as const]))
+    choice.step(this.healthVia(), new Map(relays), nowMs)
     this.isUp = this.healthVia(choice.via) !== 'failed'
   }
 
@@ -113,13 +113,13 @@ export class CutLink {
     return 0
   }
 
-  private keepTunnel(nowMs: number): void {
+  private keepRelay(nowMs: number): void {
     const { id, network, linkOf } = this.owner
     const { to, search, ends } = this
     const isGood = (from: number, other: number): boolean => linkOf(from, other).healthVia() === 'good'
-    const relays = network.ids.filter((via) => via !== id && via !== to && isGood(id, via) && isGood(via, to))
-    const tunnel = search.via === undefined ? 'failed' : this.healthVia(search.via)
-    search.step({ direct: this.healthVia(), isRelayed: this.choice.via !== undefined, tunnel, relays }, nowMs)
+    const thirdBrokers = network.ids.filter((via) => via !== id && via !== to && isGood(id, via) && isGood(via, to))
+    const relay = search.via === undefined ? 'failed' : this.healthVia(search.via)
+    search.step({ direct: this.healthVia(), isRelayed: this.choice.via !== undefined, relay, thirdBrokers }, nowMs)
     const { via } = search
     if (via !== undefined && ends.get(via)?.far === undefined && network.works(id, to, via)) this.connect(via)
     for (const [third, end] of ends) {

@@ -1,5 +1,5 @@
 /**
- * When a route counts as failing, when a tunnel is dialled, and which route carries the traffic.
+ * When a route counts as failing, when a relay is dialled, and which route carries the traffic.
  * Runs on: the test process.
  */
 import { expect } from 'chai'
@@ -47,7 +47,7 @@ describe('the health of a route', () => {
 describe('the choice of a route', () => {
   const through = (health: Health) => new Map([[2, health]])
 
-  /** Breaks the direct route at `atMs`, heals it at once, and returns how long the tunnel stays in use. */
+  /** Breaks the direct route at `atMs`, heals it at once, and returns how long the relay stays in use. */
   function holdAfterFailure(choice: RouteChoice, atMs: number): number {
     choice.step('suspect', through('good'), atMs)
     for (let heldMs = 0; ; heldMs += 200) {
@@ -70,8 +70,8 @@ describe('the choice of a route', () => {
       ['failed', 'suspect'],
       ['good', 'suspect'],
     ]
-    const vias = steps.map(([direct, tunnel]) => {
-      choice.step(direct, through(tunnel), 0)
+    const vias = steps.map(([direct, relay]) => {
+      choice.step(direct, through(relay), 0)
       return choice.via
     })
     expect(vias).to.deep.equal([undefined, 2, 2, undefined])
@@ -79,7 +79,7 @@ describe('the choice of a route', () => {
 })
 
 describe('the search for a third broker', () => {
-  const broken: RelayFacts = { direct: 'failed', isRelayed: false, tunnel: 'failed', relays: [2, 3] }
+  const broken: RelayFacts = { direct: 'failed', isRelayed: false, relay: 'failed', thirdBrokers: [2, 3] }
 
   function viasOf(search: RelaySearch, facts: RelayFacts, timesMs: number[]): (number | undefined)[] {
     return timesMs.map((nowMs) => {
@@ -93,13 +93,13 @@ describe('the search for a third broker', () => {
   })
 
   it('dials nobody for a broker that nobody reaches', () => {
-    expect(viasOf(new RelaySearch(1), { ...broken, relays: [] }, [0, 9000])).to.deep.equal([undefined, undefined])
+    expect(viasOf(new RelaySearch(1), { ...broken, thirdBrokers: [] }, [0, 9000])).to.deep.equal([undefined, undefined])
   })
 
-  it('keeps a good tunnel until a second after its last use', () => {
+  it('keeps a good relay until a second after its last use', () => {
     const search = new RelaySearch(0)
     expect(viasOf(search, { ...broken, direct: 'suspect' }, [0])).to.deep.equal([2])
-    const healed: RelayFacts = { ...broken, direct: 'good', tunnel: 'good' }
+    const healed: RelayFacts = { ...broken, direct: 'good', relay: 'good' }
     expect(viasOf(search, { ...healed, isRelayed: true }, [9000])).to.deep.equal([2])
     expect(viasOf(search, healed, [9800, 10_000])).to.deep.equal([2, undefined])
   })

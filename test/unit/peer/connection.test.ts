@@ -76,14 +76,14 @@ describe('a connection between brokers', () => {
   })
 })
 
-describe('the third broker of a tunnel', () => {
+describe('the third broker of a relay', () => {
   function thirdBroker() {
     const dialled: (ReturnType<typeof stuckConnection> & { admit(): void })[] = []
     const warnings: string[] = []
     const splices = new Splices({
       faults: new FaultyLinks(),
       warn: (message) => warnings.push(message),
-      dialTunnel: (_peer, admit) => dialled[dialled.push({ ...stuckConnection(), admit }) - 1]!.connection,
+      dialRelay: (_peer, admit) => dialled[dialled.push({ ...stuckConnection(), admit }) - 1]!.connection,
     })
     // Splices reads no other field of a peer.
     const peer = (brokerId: number) => ({ brokerId, canRelay: true, endpoint: {}, direct: { health: 'good' } }) as Peer

@@ -1,5 +1,5 @@
 /**
- * Tunnels: connections to a broker that pass through a third one while the direct link fails.
+ * Relays: connections to a broker that pass through a third one while the direct link fails.
  * Runs on: peer worker. Touches: connections until both ends have admitted each other.
  *
  *   this broker              the third broker              the far end
@@ -16,10 +16,10 @@ import type { FaultyLinks } from './faulty-links.js'
 import { Handshake, type Introduction } from './handshake.js'
 import type { Peer } from './peer.js'
 import type { Sockets } from './sockets.js'
-import { canTunnelTo, type SpliceHost, Splices } from './splices.js'
-import { jsonBytes, Kind, Lane, lanes, objectIn, tunnelLane } from './wire.js'
+import { canRelayTo, type SpliceHost, Splices } from './splices.js'
+import { jsonBytes, Kind, Lane, lanes, objectIn, relayLane } from './wire.js'
 
-export interface TunnelParts {
+export interface RelayParts {
   readonly peers: ReadonlyMap<number, Peer>
   readonly sockets: Sockets
   readonly admission: Admission
@@ -29,8 +29,8 @@ export interface TunnelParts {
   open(connection: Connection, other: Introduction, lane: number): void
 }
 
-/** The tunnel that this broker dials to one other broker. */
-interface Tunnel {
+/** The relay that this broker dials to one other broker. */
+interface Relay {
   readonly search: RelaySearch
   /** By lane. */
   readonly connections: Map<number, Connection>
@@ -39,20 +39,20 @@ interface Tunnel {
 
 const redialMs = 600
 
-export class Tunnels implements SpliceHost {
+export class Relays implements SpliceHost {
   readonly faults: FaultyLinks
   /** The brokers to which this one can relay traffic, in ascending order. The array is replaced on each change. */
   reaches: readonly number[] = []
-  private readonly parts: TunnelParts
+  private readonly parts: RelayParts
   private readonly splices = new Splices(this)
-  private readonly tunnels = new Map<number, Tunnel>()
+  private readonly relays = new Map<number, Relay>()
 
-  constructor(parts: TunnelParts) {
+  constructor(parts: RelayParts) {
     this.parts = parts
     this.faults = parts.faults
   }
 
-  /** Handles a tunnel connection that `other` dialled, either as the near end or as the third broker. */
+  /** Handles a relay connection that `other` dialled, either as the near end or as the third broker. */
   accept(connection: Connection, other: Introduction): void {
     const { peers, sockets, admission, open } = this.parts
     connection.onFrame = (kind, body) => {
@@ -68,8 +68,8 @@ export class Tunnels implements SpliceHost {
     }
   }
 
-  dialTunnel(peer: Peer, onAdmitted: () => void): Connection {
-    const connection = this.parts.sockets.connect(peer.endpoint!, () => handshake.greet(tunnelLane))
+  dialRelay(peer: Peer, onAdmitted: () => void): Connection {
+    const connection = this.parts.sockets.connect(peer.endpoint!, () => handshake.greet(relayLane))
     const handshake: Handshake = new Handshake(connection, this.parts.admission, ({ processId }) => {
       if (processId === peer.introduction.processId) onAdmitted()
       else connection.close('REPLACED')
@@ -84,48 +84,48 @@ export class Tunnels implements SpliceHost {
   tick(nowMs: number): void {
     const { peers, admission } = this.parts
     const self = admission.self.brokerId
-    const relays = [...peers.values()].filter(canTunnelTo).sort((one, other) => one.brokerId - other.brokerId)
-    const reaches = relays.map(({ brokerId }) => brokerId)
+    const thirdBrokers = [...peers.values()].filter(canRelayTo).sort((one, other) => one.brokerId - other.brokerId)
+    const reaches = thirdBrokers.map(({ brokerId }) => brokerId)
     if (reaches.join() !== this.reaches.join()) this.reaches = reaches
     this.splices.tick()
     // The others' lists also name brokers that this one has never reached.
-    for (const { direct } of relays) {
+    for (const { direct } of thirdBrokers) {
       for (const brokerId of direct.reaches) {
-        if (brokerId === self || this.tunnels.has(brokerId) || peers.get(brokerId)?.direct.health === 'good') continue
+        if (brokerId === self || this.relays.has(brokerId) || peers.get(brokerId)?.direct.health === 'good') continue
         const search = new RelaySearch(self + brokerId)
-        this.tunnels.set(brokerId, { search, connections: new Map(), dialledMs: Number.NEGATIVE_INFINITY })
+        this.relays.set(brokerId, { search, connections: new Map(), dialledMs: Number.NEGATIVE_INFINITY })
       }
     }
-    for (const [brokerId, tunnel] of this.tunnels) this.step(brokerId, tunnel, relays, nowMs)
+    for (const [brokerId, relay] of this.relays) this.step(brokerId, relay, thirdBrokers, nowMs)
   }
 
   close(): void {
     this.splices.close()
-    for (const { connections } of this.tunnels.values()) for (const one of connections.values()) one.finish('STOPPED')
+    for (const { connections } of this.relays.values()) for (const one of connections.values()) one.finish('STOPPED')
   }
 
-  private step(brokerId: number, tunnel: Tunnel, neighbours: readonly Peer[], nowMs: number): void {
-    const { search, connections } = tunnel
+  private step(brokerId: number, relay: Relay, neighbours: readonly Peer[], nowMs: number): void {
+    const { search, connections } = relay
     const peer = this.parts.peers.get(brokerId)
     const before = search.via
-    const relays = neighbours.filter(({ direct }) => direct.reaches.includes(brokerId))
+    const thirdBrokers = neighbours.filter(({ direct }) => direct.reaches.includes(brokerId))
     const facts = {
       direct: peer?.direct.health ?? 'failed',
       isRelayed: peer?.via !== undefined,
-      tunnel: peer?.healthVia(before) ?? 'failed',
-      relays: relays.map((one) => one.brokerId),
+      relay: peer?.healthVia(before) ?? 'failed',
+      thirdBrokers: thirdBrokers.map((one) => one.brokerId),
     }
     search.step(facts, nowMs)
     if (search.via !== before) {
-      this.retire(connections, facts.direct === 'good' && facts.tunnel === 'good' ? peer : undefined)
-      tunnel.dialledMs = Number.NEGATIVE_INFINITY
+      this.retire(connections, facts.direct === 'good' && facts.relay === 'good' ? peer : undefined)
+      relay.dialledMs = Number.NEGATIVE_INFINITY
     }
-    if (search.via === undefined && (facts.direct === 'good' || relays.length === 0)) this.tunnels.delete(brokerId)
-    const relay = relays.find((one) => one.brokerId === search.via)
-    if (relay === undefined || connections.size === lanes.length || nowMs - tunnel.dialledMs < redialMs) return
-    tunnel.dialledMs = nowMs
+    if (search.via === undefined && (facts.direct === 'good' || thirdBrokers.length === 0)) this.relays.delete(brokerId)
+    const third = thirdBrokers.find((one) => one.brokerId === search.via)
+    if (third === undefined || connections.size === lanes.length || nowMs - relay.dialledMs < redialMs) return
+    relay.dialledMs = nowMs
     for (const lane of lanes.filter((one) => !connections.has(one))) {
-      const connection = this.dial(relay, brokerId, lane)
+      const connection = this.dial(third, brokerId, lane)
       connections.set(lane, connection)
       connection.onClose(() => {
         if (connections.get(lane) === connection) connections.delete(lane)
@@ -133,13 +133,13 @@ export class Tunnels implements SpliceHost {
     }
   }
 
-  private dial(relay: Peer, to: number, lane: number): Connection {
+  private dial(third: Peer, to: number, lane: number): Connection {
     const { admission, open } = this.parts
-    const connection = this.dialTunnel(relay, () => {
+    const connection = this.dialRelay(third, () => {
       connection.send(Kind.relay, jsonBytes({ to }))
       connection.onFrame = (kind) => {
         if (kind !== Kind.spliced) return connection.close('MALFORMED')
-        connection.via = relay.brokerId
+        connection.via = third.brokerId
         new Handshake(connection, admission, (far) => open(connection, far, lane)).greet(lane)
       }
     })
