@@ -116,35 +116,6 @@ describe('a migration', () => {
     return runCli(['migrate', ...words, ...places, '--topics', topic])
   }
 
-  it('moves records, gaps, log starts and groups from the command line, and then opens the topic', () =>
-    withSeedAsync(seedOfRun(), replay, async (random) => {
-      const logs = [0, 1, 2].map(() => new ForeignLog(random, 30))
-      await plant(source, 'orders', logs, random)
-      await commit(source, 'billing', 'orders', logs[0]!.endOffset - 1)
-      const run = (...words: string[]) => cli('orders', ...words)
-      // With the default, a slow machine would find the source idle and report the next phase.
-      const copy = await run('copy', '--until-caught-up', '--idle', '1h')
-      expect(copy, copy.stderr).to.include({ exitCode: 0 })
-      expect(copy.stderr)
-        .to.include('1 group to move from Kafka to StreamBus')
-        .and.include('Caught up. To switch, stop')
-      const [verified, finished] = await Promise.all([run('verify', '--json'), run('finish', '--idle', '0s')])
-      expect(JSON.parse(verified.stdout)).to.nested.include({
-        isEqual: true,
-        'topics[0].records': logs.flatMap((log) => log.committed).length,
-      })
-      expect(finished.stdout, finished.stderr).to.include(`bootstrap.servers=${fixtures[1]!.broker.kafkaAddress}`)
-      for (const [partition, { startOffset, endOffset, committed: records }] of logs.entries()) {
-        expect(await contentOf(target, at('orders', partition))).to.deep.equal({ startOffset, endOffset, records })
-      }
-      expect(await new Groups(target).offsetsOf('billing')).to.deep.equal([
-        { ...at('orders'), offset: logs[0]!.endOffset - 1, metadata: 'note' },
-      ])
-      expect(await write(target, 'orders', ['new'])).to.equal(logs[0]!.endOffset)
-      await write(source, 'orders', ['late'])
-      expect((await differences(routeOf('orders'))).join()).to.include('Kafka has received records after the switch')
-    }))
-
   it('translates offsets for a target that numbers records itself, also in a later run', () =>
     withSeedAsync(seedOfRun(), replay, async (random) => {
       const log = new ForeignLog(random, 60)

@@ -24,9 +24,9 @@ const sources = {
 /**
  * First comment of the file. Runs on: anything.
  */
-import type { Deep } from '../../unit/tools/inner/deep.js'
-import { table } from '../../unit/tools/inner/deep.js'
-export { Inner as Shown } from '../../unit/tools/inner/deep.js'
+import type { Deep } from './inner/deep.js'
+import { table } from './inner/deep.js'
+export { Inner as Shown } from './inner/deep.js'
 
 /** What it is. */
 export class Made implements Deep {
@@ -47,7 +47,7 @@ export type Name = keyof typeof table
 export type Values = { readonly [Key in Name]: (typeof table)[Key] extends number ? number : string }
 `,
   'leaky.ts': `
-import type { Deep } from '../../unit/tools/inner/deep.js'
+import type { Deep } from './inner/deep.js'
 export function leak(): Deep | undefined { return undefined }
 export interface Disposing { [Symbol.asyncDispose](): Promise<void> }
 `,

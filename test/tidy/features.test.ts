@@ -1,0 +1,28 @@
+/**
+ * Every feature that the README advertises has a test in `npm test`, as the table in test/README.md says.
+ * Runs on: the test process.
+ */
+import { expect } from 'chai'
+import { exists, readText } from './source-tree.js'
+
+const sectionOf = (page: string, title: string): string => readText(page).split(`\n## ${title}\n`)[1].split('\n## ')[0]
+const allOf = (text: string, pattern: RegExp): string[] => [...text.matchAll(pattern)].map(([, found]) => found)
+
+describe("the README's features", () => {
+  const table = sectionOf('test/README.md', 'Each feature, end to end')
+  const rows = table
+    .split('\n')
+    .filter((line) => line.startsWith('| '))
+    .slice(1)
+
+  it('each have a row in the table of tests', () => {
+    const pages = allOf(sectionOf('README.md', 'What it does'), /\((docs\/[^)#]+)/g)
+    expect(pages).to.have.length.above(15)
+    expect(pages.filter((page) => !table.includes(`(../${page})`))).to.deep.equal([])
+  })
+
+  it('each have a quick test, and the table names only files that exist', () => {
+    expect(rows.filter((row) => !/^ `(unit|scenario)\//.test(row.split('|')[2]))).to.deep.equal([])
+    expect(allOf(table, /`(\S+\.test\.ts)`/g).filter((file) => !exists(`test/${file}`))).to.deep.equal([])
+  })
+})
