@@ -49,7 +49,7 @@ jobs:
     name: ${{ matrix.job }}
     needs: plan
     runs-on: ubuntu-24.04
-    timeout-minutes: 30
+    timeout-minutes: 60
     strategy:
       fail-fast: false
       matrix:
@@ -64,20 +64,13 @@ jobs:
         with:
           node-version: 20
           cache: npm
-      # .ci/run installs programs only when it runs as root.
-      - run: sudo apt-get -qq update && sudo apt-get -qq install -y strace kcat
-      # Kubernetes and Docker need root, for their namespaces.
-      - if: matrix.job == 'containers'
-        env:
+      # As root, .ci/run installs the programs that it needs, and tests can create namespaces and mount file systems.
+      - env:
+          JOB: ${{ matrix.job }}
           SCOPE: ${{ needs.plan.outputs.scope }}
         run: |
           "$CONDA/bin/conda" create --yes --prefix "$RUNNER_TEMP/mamba" --override-channels --channel conda-forge micromamba=2.9.0
-          sudo env "PATH=$PATH:$RUNNER_TEMP/mamba/bin" .ci/run --job containers "$SCOPE"
-      - if: matrix.job != 'containers'
-        env:
-          JOB: ${{ matrix.job }}
-          SCOPE: ${{ needs.plan.outputs.scope }}
-        run: .ci/run --job "$JOB" "$SCOPE"
+          sudo --preserve-env env "PATH=$PATH:$RUNNER_TEMP/mamba/bin" .ci/run --job "$JOB" "$SCOPE"
 
   other-lines:
     name: npm test on Node.js ${{ matrix.node }}

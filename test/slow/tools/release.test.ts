@@ -98,7 +98,7 @@ describe('.github/workflows/ci.yml', () => {
 
   it('runs .ci/run on one line of Node.js, and npm test on the others', () => {
     const { run, 'other-lines': others } = jobs
-    expect(run.steps.at(-1)?.run).to.match(/^\.ci\/run --job /)
+    expect(run.steps.at(-1)?.run).to.match(/^sudo .* \.ci\/run --job /m)
     expect(others.steps.at(-1)?.run).to.equal('npm test')
     const line = run.steps.flatMap((step) => step.with?.['node-version'] ?? [])
     expect([line, others.strategy?.matrix.node]).to.deep.equal([[20], [22, 24]])
