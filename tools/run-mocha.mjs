@@ -54,11 +54,8 @@ const secondsFile = join(root, 'test/file-seconds.json')
 /** These are TypeScript, so they can only be loaded after the build. */
 const built = (name) => import(`../build/tools/tests/${name}.js`)
 
-/**
- * Two more than there are cores: much of the time, tests wait for processes, sockets and timers. More than five
- * would run out of memory before they run out of processors.
- */
-const laneCount = Math.min(availableParallelism() + 2, 5)
+/** More processes than this would run out of memory before they run out of processors. */
+const maxLanes = 6
 
 /**
  * @typedef {{ file?: string, title: string, error: string }} Failure
@@ -79,28 +76,36 @@ function addResults(sum, results) {
 }
 
 /**
- * Runs tests in some processes at a time: the longest go first, and whichever lane is free takes the next. The output
- * of processes with failures comes last.
- * @param {{ specs: string[], args?: string[], node?: string, lanes?: number }} options as for `runMocha`
+ * Runs tests in some processes at a time, the longest first. Tests often wait for processes, sockets and timers, so
+ * another process starts whenever the machine has time to spare. Starting more would only slow them all down. The
+ * output of processes with failures comes last.
+ * @param {{ specs: string[], args?: string[], node?: string }} options as for `runMocha`
  * @returns {Promise<Results>} the sums
  */
-export async function runInLanes({ specs, args, node, lanes = laneCount }) {
-  const { groupsOf, readFileSeconds } = await built('file-groups')
+export async function runInLanes({ specs, args, node }) {
+  const [{ groupsOf, readFileSeconds }, { hasSpareTime }] = await Promise.all(['file-groups', 'spare-time'].map(built))
   const waiting = groupsOf(specs, readFileSeconds(secondsFile))
   if (waiting.length === 1) return runMocha({ specs, args, node })
   const sum = noResults()
   let failures = ''
-  const lane = async () => {
-    for (let group = waiting.shift(); group !== undefined; group = waiting.shift()) {
-      let output = ''
-      const results = await runMocha({ specs: group, args, node, onOutput: (text) => (output = text) })
-      addResults(sum, results)
-      if (results.failed > 0) failures += output
-      // With --grep, many processes have no test to run.
-      else if (results.passed + results.skipped > 0) process.stdout.write(output)
+  const runGroup = async (group) => {
+    let output = ''
+    const results = await runMocha({ specs: group, args, node, onOutput: (text) => (output = text) })
+    addResults(sum, results)
+    if (results.failed > 0) failures += output
+    // With --grep, many processes have no test to run.
+    else if (results.passed + results.skipped > 0) process.stdout.write(output)
+  }
+  const minLanes = Math.min(availableParallelism(), maxLanes)
+  const running = new Set()
+  while (waiting.length > 0) {
+    if (running.size >= maxLanes) await Promise.race(running)
+    else if (running.size < minLanes || (await Promise.race([hasSpareTime(), ...running]))) {
+      const run = runGroup(waiting.shift()).then(() => void running.delete(run))
+      running.add(run)
     }
   }
-  await Promise.all(Array.from({ length: lanes }, lane))
+  await Promise.all(running)
   process.stdout.write(failures)
   return sum
 }

@@ -43,14 +43,14 @@ function main(args) {
 }
 
 /**
- * All lines at once, two processes of each at a time: the line that ends last still keeps two cores busy. What failed
+ * All lines at once, each in several processes: the line that ends last still keeps two cores busy. What failed
  * is printed last. All tests in a single process would end in minutes of garbage collection.
  */
 async function runAll(majors, specsFor) {
   const nodes = majors.map(installNode)
   const runs = nodes.map(async (node, index) => {
     const version = spawnSync(node, ['--version'], { encoding: 'utf8' }).stdout.trim()
-    const results = await runInLanes({ specs: specsFor(majors[index]), node, lanes: 2 })
+    const results = await runInLanes({ specs: specsFor(majors[index]), node })
     return { node, version, results }
   })
   const all = await Promise.all(runs)

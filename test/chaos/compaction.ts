@@ -11,7 +11,6 @@ import { inFolder } from './in-folder.js'
 
 checkOptions(`npm run chaos -- compaction [options]
   --histories N  simulated logs, each with every fault at every call that changes the disk (default 10)
-  --every N      only at every Nth call, from one that the seed chooses (default 1)
   --fault NAME   only this one of power-cut, kill, EIO and ENOSPC
   --rounds N     kills of real brokers: one alone with played power cuts, then three in a cluster (default 30)
   --seed N       (default: random)`)
@@ -27,7 +26,7 @@ await endWith(async () => {
   console.log(`chaos compaction --seed ${seed}`)
   let faults = 0
   for (let history = 0; history < numberOption('--histories', 10); history++) {
-    for (const fault of chosen) faults += faultAtEveryCall(seed + history, fault, numberOption('--every', 1))
+    for (const fault of chosen) faults += faultAtEveryCall(seed + history, fault)
   }
   console.log(`simulated disk: ${faults} faults, nothing lost`)
   for (const size of rounds > 0 ? [1, 3] : []) {

@@ -19,8 +19,8 @@ const config = { maxFetchWaitMs: 2000 }
 const timedCases = 'TTL|Expir|expir|large payload appropriately|offset=now.*long-poll|long-poll.*offset=now'
 /** Six more are about webhooks, which the suite leaves out by default. */
 const kinds = {
-  untimed: { pattern: `^(?!.*(${timedCases}))`, count: 300 },
-  timed: { pattern: timedCases, count: 32 },
+  untimed: { pattern: `^(?!.*(${timedCases}))`, count: 288 },
+  timed: { pattern: timedCases, count: 44 },
 }
 type Kind = keyof typeof kinds
 

@@ -5,7 +5,7 @@ import { resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { parseArgs } from 'node:util'
 import { changedPaths } from './changed-paths.js'
-import { loads, parts } from './part-table.js'
+import { parts } from './part-table.js'
 import { describeEnding, describeSelection, hasPassed } from './report.js'
 import { commandsOf, runSteps } from './run-steps.js'
 import { selectParts, type Verdict } from './select-parts.js'
@@ -57,9 +57,7 @@ async function main(): Promise<void> {
 
   console.log(describeSelection(verdicts).join('\n'))
   if (values.list) {
-    for (const part of selected) {
-      console.log([`${part.name}:`, ...loads.flatMap((load) => commandsOf([part], load))].join('\n  '))
-    }
+    for (const part of selected) console.log([`${part.name}:`, ...commandsOf([part])].join('\n  '))
     return
   }
   const outcomes = await runSteps(root, selected)

@@ -12,8 +12,7 @@ import { commitSeed } from './commit-seed.js'
  * - `busy`: keeps the processors busy, and tolerates a slow machine.
  * - `timed`: has bounds on latency or speed, so it runs after all others, alone.
  */
-export const loads = ['first', 'computing', 'waiting', 'busy', 'timed'] as const
-export type Load = (typeof loads)[number]
+export type Load = 'first' | 'computing' | 'waiting' | 'busy' | 'timed'
 
 export interface Part {
   readonly name: string
@@ -141,7 +140,7 @@ export const parts: readonly Part[] = [
     name: 'more-seeds',
     job: 'simulations',
     when: 'occasional',
-    paths: ['test/simulation/', 'test/fuzz/', 'test/chaos/'],
+    paths: ['test/simulation/', 'test/chaos/'],
     steps: {
       // The longest come first, so that both lanes end at about the same time.
       computing: [
@@ -152,8 +151,6 @@ export const parts: readonly Part[] = [
         'npm run chaos -- storage --histories 300',
         'npm run simulate -- transactions --seeds 6 --seed 1',
         'npm run simulate -- archive --seeds 40 --seed 1',
-        'npm run fuzz -- decoders --inputs 130000',
-        'npm run chaos -- compaction --histories 1 --rounds 0 --seed 1 --fault power-cut',
         'npm run simulate -- groups --kafka --seeds 200 --seed 1',
         'npm run simulate -- groups --grpc --seeds 200 --seed 1',
         'npm run simulate -- groups --seeds 1000 --seed 1',
@@ -195,9 +192,7 @@ export const parts: readonly Part[] = [
         'npm run chaos -- compaction --histories 0 --rounds 1',
         'npm run chaos -- topics --topics 100',
       ],
-      computing: [
-        `npm run chaos -- compaction --histories 1 --rounds 0 --every 8 --fault power-cut --seed ${commitSeed}`,
-      ],
+      computing: [`npm run chaos -- compaction --histories 1 --rounds 0 --fault power-cut --seed ${commitSeed}`],
     },
   },
   {
@@ -208,8 +203,8 @@ export const parts: readonly Part[] = [
     steps: {
       waiting: ['npm run fuzz -- frames --frames 6000', 'npm run fuzz -- kafka --rounds 20 --idle 500 --seed 1'],
       computing: [
-        `npm run fuzz -- decoders --inputs 1 --seed ${commitSeed}`,
-        `npm run fuzz -- grpc --seeds 300 --seed ${commitSeed}`,
+        `npm run fuzz -- decoders --inputs 130000 --seed ${commitSeed}`,
+        `npm run fuzz -- grpc --seeds 1000 --seed ${commitSeed}`,
       ],
     },
   },

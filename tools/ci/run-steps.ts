@@ -16,21 +16,20 @@ export interface Outcome extends Times {
   readonly logFile: string
 }
 
-/**
- * Waiting steps have time bounds, so they get a processor before busy ones do. Computing steps get what is left.
- */
-const niceness: Readonly<Record<Load, number>> = { first: 0, waiting: 0, busy: 5, computing: 19, timed: 0 }
+/** The suites of all parts share the processes of one step, which starts the longest files first. */
+function suiteCommands(parts: readonly Part[]): string[] {
+  const suites = parts.flatMap(({ suites = [] }) => suites)
+  return suites.length === 0 ? [] : [`npm test -- ${suites.join(' ')} --fgrep "(long)" --invert`]
+}
 
-/** The suites of all parts share the lanes of one step, which starts the longest files first. */
-export function commandsOf(parts: readonly Part[], load: Load): string[] {
-  const suites = load === 'waiting' ? parts.flatMap(({ suites = [] }) => suites) : []
-  const shared = suites.length === 0 ? [] : [`npm test -- ${suites.join(' ')} --fgrep "(long)" --invert`]
-  return [...shared, ...new Set(parts.flatMap(({ steps }) => steps[load] ?? []))]
+export function commandsOf(parts: readonly Part[]): string[] {
+  return [...suiteCommands(parts), ...parts.flatMap(({ steps }) => Object.values(steps).flat())]
 }
 
 /**
- * Computing steps fill the pauses of the waiting and the busy ones. The first and the timed steps have the machine to
- * themselves. Busy steps never overlap each other, because some of them write the same declaration files.
+ * The first and the timed steps have the machine to themselves. Between them, the suites run beside two lanes: one of
+ * waiting steps and one of busy ones, which both go on with the computing steps. Busy steps never overlap each other,
+ * because some of them write the same declaration files.
  */
 export async function runSteps(root: string, parts: readonly Part[]): Promise<Outcome[]> {
   const outcomes: Outcome[] = []
@@ -38,28 +37,28 @@ export async function runSteps(root: string, parts: readonly Part[]): Promise<Ou
   rmSync(logFolder, { recursive: true, force: true })
   mkdirSync(logFolder, { recursive: true })
   let started = 0
-  const run = async (load: Load, laneCount = 1): Promise<void> => {
-    const queue = commandsOf(parts, load)
-    const lane = async (): Promise<void> => {
+  const queueOf = (load: Load): string[] => [...new Set(parts.flatMap(({ steps }) => steps[load] ?? []))]
+  const lane = async (...queues: string[][]): Promise<void> => {
+    for (const queue of queues) {
       for (let command = queue.shift(); command !== undefined; command = queue.shift()) {
-        outcomes.push(await runStep(root, command, load, join(logFolder, `${++started}.log`)))
+        outcomes.push(await runStep(root, command, join(logFolder, `${++started}.log`)))
       }
     }
-    await Promise.all(Array.from({ length: laneCount }, lane))
   }
-  await run('first')
-  await Promise.all([run('waiting', 2), run('busy'), run('computing', 2)])
-  await run('timed')
+  const computing = queueOf('computing')
+  await lane(queueOf('first'))
+  await Promise.all([lane(suiteCommands(parts)), lane(queueOf('waiting'), computing), lane(queueOf('busy'), computing)])
+  await lane(queueOf('timed'))
   return outcomes
 }
 
-async function runStep(root: string, command: string, load: Load, logFile: string): Promise<Outcome> {
+async function runStep(root: string, command: string, logFile: string): Promise<Outcome> {
   const startMs = performance.now()
   console.log(`==> ${command}`)
   appendFileSync(logFile, `==> ${command}\n`)
   const timesFile = `${logFile}.times`
   const script = `(${command.replace(/^npm /, 'npm -s ')}); code=$?; times >"$0"; exit $code`
-  const child = spawn('nice', ['-n', String(niceness[load]), 'sh', '-c', script, timesFile], {
+  const child = spawn('sh', ['-c', script, timesFile], {
     cwd: root,
     // Everything is built already, and another build would replace the files of the steps beside this one.
     env: { ...process.env, CI_PREPARED_CLONE: root },

@@ -68,7 +68,7 @@ describe('a run of CI', () => {
       steps: {},
       suites: [suite],
     })
-    expect(commandsOf([partOf('test/a'), partOf('test/b')], 'waiting')).to.deep.equal([
+    expect(commandsOf([partOf('test/a'), partOf('test/b')])).to.deep.equal([
       'npm test -- test/a test/b --fgrep "(long)" --invert',
     ])
   })

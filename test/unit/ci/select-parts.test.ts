@@ -3,7 +3,7 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { loads, parts } from '../../../tools/ci/part-table.js'
+import { parts } from '../../../tools/ci/part-table.js'
 import { commandsOf } from '../../../tools/ci/run-steps.js'
 import { type Change, selectParts } from '../../../tools/ci/select-parts.js'
 import { chooseRun } from '../../../tools/runs/choose-run.js'
@@ -80,7 +80,7 @@ describe('the table of parts', () => {
   const { scripts }: { scripts: Record<string, string> } = JSON.parse(readText('package.json'))
   const entriesOfPart = (part: (typeof parts)[number]): string[] => [
     ...(part.suites ?? []).flatMap((suite) => listFiles(['.test.ts'], suite)),
-    ...loads.flatMap((load) => commandsOf([part], load)).flatMap(entriesOf),
+    ...commandsOf([part]).flatMap(entriesOf),
   ]
 
   /** Returns the test sources that a command starts from. */
