@@ -91,7 +91,7 @@ describe('the PostgreSQL connector', () => {
     await expectRows(items, 'r 1,a')
   })
 
-  it("writes the same values whatever the database's styles are, and keeps types that Debezium lacks (long)", async () => {
+  it("writes the same values in any of the database's styles, and keeps types that Debezium lacks (long)", async () => {
     const styles = ["DateStyle = 'German'", "TimeZone = 'Asia/Tokyo'", "bytea_output = 'escape'"]
     await sql(`${styles.map((style) => `ALTER DATABASE ${name} SET ${style};`).join('')}
       ALTER TABLE items ADD t timestamptz DEFAULT '2020-01-02 03:04Z', ADD b bytea DEFAULT 'abc',
@@ -298,7 +298,7 @@ describe('the PostgreSQL connector', () => {
     expect(events.map((event) => event.text())).to.deep.equal(['a', 'b', 'c'])
   })
 
-  it("logs in over TLS as a user who may only read, and keeps to the publication's columns and rows (long)", async () => {
+  it('logs in over TLS as a user who may only read, and keeps to the published columns and rows (long)', async () => {
     const authority = await Authority.make()
     const { cert, key } = await authority.issue()
     const rules = 'hostssl all reader 127.0.0.1/32 scram-sha-256\nhost all postgres 127.0.0.1/32 trust\n'

@@ -126,6 +126,18 @@ describe("a flow's time", () => {
     expect(at.warnings).to.eql(['flow "app" got 1 record too late for a window or a join'])
   })
 
+  it('takes no record for a window from the very millisecond at which it closes', async () => {
+    await at.create({ in: 1, out: 1 })
+    await at.send(
+      'in',
+      [10, 99, 20, 100, 30, 200].map((timeMs) => ['a', 1, timeMs]),
+    )
+    const app = counting(false, 'direct')
+    await app.run(at.toEnd)
+    expect(await at.values('out')).to.eql([3, 1])
+    expect(app.counts).to.include({ late: 1 })
+  })
+
   it("isn't moved past the clock by a timestamp in the future", async () => {
     await at.create({ in: 1, out: 1 })
     await at.send('in', [
