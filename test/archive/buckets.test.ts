@@ -80,6 +80,7 @@ describe('backups in a bucket', () => {
     expect(await erase(eu))
       .to.match(/still holds objects .* retention lock protects it/)
       .and.not.include('grant')
+      .and.not.include('If the bucket has a lock')
     await type(us, 'region follow')
     await typeUntil(eu, 'region switch', 'the other region is the primary now')
     await us.write('orders', 10, 5)

@@ -34,7 +34,7 @@ export class Deletions {
     if (denial === undefined) return []
     return [
       `The store still holds ${kind} that no point needs, ${countText(deniedCount)} in all: ` +
-        `${denial.why}. ${denial.remedy}${/lock/i.test(denial.remedy) ? '' : ` ${lockRule}`}`,
+        `${denial.why}. ${denial.remedy}${denial.isLock ? '' : ` ${lockRule}`}`,
     ]
   }
 }

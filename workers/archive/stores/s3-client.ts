@@ -108,11 +108,13 @@ export class S3Client {
         lastStartMs = Math.min(lastStartMs, performance.now() + retryWindowMs)
         const delayMs = (firstDelayMs * 2 ** (attempt - 1) * (1 + Math.random())) / 2
         const isInTime = error.retry === 'stalled' ? ++stalls < maxStalls : performance.now() + delayMs < lastStartMs
-        if (error.retry === 'never' || error.retry === 'denied' || attempt >= maxAttempts || !isInTime) {
+        const isDenied = error.retry === 'denied' || error.retry === 'locked'
+        if (error.retry === 'never' || isDenied || attempt >= maxAttempts || !isInTime) {
           const what = `can't ${request.what} in ${this.url}`
           const cause = visibleInLine(withoutSecrets(error.message, credentials).slice(0, maxCauseChars))
           const remedy = error.remedy.replace('SETTING', this.setting)
-          throw error.retry === 'denied' ? new Denial(what, cause, remedy) : unavailable(`${what}: ${cause}`, remedy)
+          if (isDenied) throw new Denial(what, cause, remedy, { isLock: error.retry === 'locked' })
+          throw unavailable(`${what}: ${cause}`, remedy)
         }
         // A server that refuses a large upload may close the connection, and its reason gets lost. So ask it first.
         if (error.retry === 'reset' && request.method === 'PUT') {

@@ -6,8 +6,11 @@ import type { IncomingHttpHeaders } from 'node:http'
 import { isRegion } from '#core/archive/archive-url.js'
 import type { ErrorDocument } from './s3-xml.js'
 
-/** A `stalled` request is repeated however long it took. A `denied` one is against the bucket's rules. */
-type Retry = 'never' | 'denied' | 'later' | 'reset' | 'stalled'
+/**
+ * A `stalled` request is repeated however long it took. A `denied` one is against the bucket's rules, and a `locked`
+ * one against its retention lock.
+ */
+type Retry = 'never' | 'denied' | 'locked' | 'later' | 'reset' | 'stalled'
 
 /** The failure of one attempt. SETTING in the remedy stands for the name of the setting. */
 export class S3Failure extends Error {
@@ -88,7 +91,7 @@ export function refusalFailure({ status, headers, document, rights, region }: Re
     return failure(
       "the bucket's retention lock protects it",
       'It can be replaced or deleted when the lock ends.',
-      'denied',
+      'locked',
     )
   }
   if (/\bkms:/.test(document.message)) return failure('access to the KMS key is denied', checkKms)

@@ -15,10 +15,13 @@ export function unavailable(message: string, remedy: string): StreamBusError {
 export class Denial extends StreamBusError {
   /** Such as "access is denied (status 403, AccessDenied)". */
   readonly why: string
+  /** The store has named a lock. Some stores report a lock as a missing right. */
+  readonly isLock: boolean
 
-  constructor(what: string, why: string, remedy: string) {
+  constructor(what: string, why: string, remedy: string, { isLock = false } = {}) {
     super('ARCHIVE_UNAVAILABLE', `${what}: ${why}`, { remedy })
     this.why = why
+    this.isLock = isLock
   }
 }
 
