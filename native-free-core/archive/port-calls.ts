@@ -2,6 +2,7 @@
  * Calls in both directions over the port between main and the archive worker. Each side has one.
  * Runs on: main, the archive worker. Touches: the port.
  */
+import { reasonFieldsOf, withReason } from '#core/base/errors/error-reasons.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { CallMessage } from './worker-messages.js'
 
@@ -28,7 +29,7 @@ export class PortCalls<Sent, Received> {
     const pending = this.pending.get(message.id)
     this.pending.delete(message.id)
     if (message.kind === 'answer') pending?.resolve(message.value)
-    else pending?.reject(StreamBusError.fromCode(message.code, message.message, message.remedy))
+    else pending?.reject(withReason(StreamBusError.fromCode(message.code, message.message, message.remedy), message))
   }
 
   failAll(error: StreamBusError): void {
@@ -39,9 +40,10 @@ export class PortCalls<Sent, Received> {
   private async answer(id: number, request: Received): Promise<void> {
     try {
       this.post({ kind: 'answer', id, value: await this.serve(request) })
-    } catch (error) {
-      const { code, message, remedy } = StreamBusError.from(error)
-      this.post({ kind: 'refusal', id, code, message, remedy })
+    } catch (thrown) {
+      const error = StreamBusError.from(thrown)
+      const { code, message, remedy } = error
+      this.post({ kind: 'refusal', id, code, message, remedy, ...reasonFieldsOf(error) })
     }
   }
 }

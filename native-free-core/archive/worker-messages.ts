@@ -3,6 +3,7 @@
  * Runs on: main, the archive worker. Touches: types only.
  */
 import type { BrokerConfig } from '#core/base/config/broker-config.js'
+import type { ReasonFields } from '#core/base/errors/error-reasons.js'
 import type { Holder } from '#core/cluster/placement/replica-role.js'
 import type { MetadataCommand } from '#core/cluster/metadata/metadata-command.js'
 import type { ArchiveQuestion, FromArchive } from '#core/threads/mailbox/archive-messages.js'
@@ -60,13 +61,13 @@ export interface WorkerCall {
 export type CallMessage<Request> =
   | { readonly kind: 'call'; readonly id: number; readonly request: Request }
   | { readonly kind: 'answer'; readonly id: number; readonly value: unknown }
-  | {
+  | ({
       readonly kind: 'refusal'
       readonly id: number
       readonly code: number
       readonly message: string
       readonly remedy: string
-    }
+    } & ReasonFields)
 
 export type ToArchiveWorker =
   | CallMessage<WorkerCall>

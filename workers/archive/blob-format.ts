@@ -10,6 +10,7 @@
  */
 import { createCipheriv, createDecipheriv, createHash, createHmac, randomBytes } from 'node:crypto'
 import { gunzipSync, gzipSync } from 'node:zlib'
+import { withReason } from '#core/base/errors/error-reasons.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 
 export const archiveFormat = 1
@@ -88,11 +89,12 @@ function keyFor(bytes: Buffer, key: Uint8Array | undefined, where: string): Uint
   const found = keysIn(key).find((one) => keyIdOf(one).equals(bytes.subarray(keyIdAt, saltAt)))
   if (found !== undefined) return found
   const what = key === undefined ? 'is encrypted, and archiveKeyFile is not set' : 'is encrypted with another key'
-  throw new StreamBusError('ARCHIVE_UNAVAILABLE', `${where} ${what}`, {
+  const error = new StreamBusError('ARCHIVE_UNAVAILABLE', `${where} ${what}`, {
     remedy:
       'Set archiveKeyFile to the key with which the archive was written, or add that as a further line. ' +
       'Then restart the broker.',
   })
+  throw withReason(error, { reason: 'ARCHIVE_KEY_MISSING' })
 }
 
 function decrypt(bytes: Buffer, key: Uint8Array): Buffer {

@@ -4,6 +4,7 @@
  * Runs on: the archivist. Touches: the store.
  */
 import type { PointLink, StoredCatalog } from '#core/archive/catalog.js'
+import { withReason } from '#core/base/errors/error-reasons.js'
 import type { PointRef } from '#core/cluster/metadata/archive-image.js'
 import { requireLevel } from '#core/cluster/metadata/feature-level.js'
 import type { Archives } from './archives.js'
@@ -97,7 +98,8 @@ export class Ownership {
       const what = `${own.url} holds the archive of cluster ${known.clusterId}`
       const swap = this.host.config.peerArchiveUrl === '' ? '' : ', or swap it with peerArchiveUrl'
       const remedy = 'To bring that cluster back here, run `streambus restore --all --take-over`'
-      throw refusal(what, `${remedy}. Otherwise give this cluster an archiveUrl of its own${swap}`)
+      const error = refusal(what, `${remedy}. Otherwise give this cluster an archiveUrl of its own${swap}`)
+      throw withReason(error, { reason: 'FOREIGN_ARCHIVE' })
     }
     const owner = { archiveId: this.host.newId(), era: 0, clusterId }
     await own.claim(owner)

@@ -10,10 +10,14 @@ import type { StreamBusError } from './streambus-error.js'
 export type ErrorReason =
   /** A quota has refused the request, and nothing of it was carried out. */
   | 'ABOVE_QUOTA'
+  /** An object of the archive is encrypted with a key that the broker lacks. */
+  | 'ARCHIVE_KEY_MISSING'
   /** A batch is too large for the broker, whatever the topic allows. */
   | 'BROKER_LIMIT'
   /** Like SIGN_IN_POSTPONED, because the token has expired while its provider is down. */
   | 'EXPIRED_IN_OUTAGE'
+  /** The archive of a new cluster holds the backups of another one. */
+  | 'FOREIGN_ARCHIVE'
   /** The stored groups can't be read. The subject is the number of their partition of __consumer_offsets. */
   | 'GROUPS_DAMAGED'
   /** Only the broker may create, change or delete this topic. */

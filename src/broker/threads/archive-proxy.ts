@@ -11,6 +11,7 @@ import { checkArchiveRequest } from '#core/archive/check-request.js'
 import { PortCalls } from '#core/archive/port-calls.js'
 import type * as messages from '#core/archive/worker-messages.js'
 import type { BrokerConfig } from '#core/base/config/broker-config.js'
+import { withReason } from '#core/base/errors/error-reasons.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { regionOf } from '#core/cluster/metadata/archive-image.js'
 import { mayArchive } from '#core/cluster/metadata/feature-level.js'
@@ -96,7 +97,7 @@ export class ArchiveProxy {
     this.worker?.post(message)
   }
 
-  /** Serves ManageArchive. Only an error's message reaches the client, so the remedy is added to it. */
+  /** Serves ManageArchive. An error's remedy doesn't reach the client, so it is added to the message. */
   async manage(request: object): Promise<object> {
     checkArchiveRequest(request)
     const { member, config } = this.options
@@ -104,10 +105,12 @@ export class ArchiveProxy {
     try {
       if (leader < 0) throw new StreamBusError('NOT_CONTROLLER', 'the metadata has no leader')
       return (await this.ask(leader, { call: 'manage', args: request }, manageTimeoutMs)) as object
-    } catch (error) {
-      const { name, message, remedy } = StreamBusError.from(error)
+    } catch (thrown) {
+      const error = StreamBusError.from(thrown)
+      const { name, message, remedy } = error
       if (name === 'NETWORK_EXCEPTION') throw new StreamBusError('ARCHIVE_UNAVAILABLE', message)
-      throw new StreamBusError(name === 'DATA_FORMAT_TOO_NEW' ? 'ARCHIVE_REFUSED' : name, `${message}. ${remedy}`)
+      const sentName = name === 'DATA_FORMAT_TOO_NEW' ? 'ARCHIVE_REFUSED' : name
+      throw withReason(new StreamBusError(sentName, `${message}. ${remedy}`), error)
     }
   }
 

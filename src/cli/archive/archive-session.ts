@@ -6,6 +6,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import type { AnswerOf, ArchiveAction, ArchiveStatus, RequestOf } from '#core/archive/archive-api.js'
 import { archiveProblemsOf, isSwitchStuck } from '#core/archive/archive-summary.js'
 import { errorTable } from '#core/base/errors/error-table.js'
+import { withReason } from '#core/base/errors/error-reasons.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { Client } from '#src/client/index.js'
 import { manageArchive, repeatableArchiveActions } from '#src/client/manage-requests.js'
@@ -143,7 +144,7 @@ function kindOf(what: string): string {
 function withOwnRemedy(error: StreamBusError): StreamBusError {
   const [what = '', ...advice] = error.message.split('. ')
   if (advice.length === 0 || error.remedy !== errorTable[error.name].remedy) return error
-  return new StreamBusError(error.name, what, { cause: error, remedy: advice.join('. ') })
+  return withReason(new StreamBusError(error.name, what, { cause: error, remedy: advice.join('. ') }), error)
 }
 
 /** Ctrl-C during `work` prints `message` and exits. The exit code keeps a script from taking the work for done. */
