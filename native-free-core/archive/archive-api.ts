@@ -19,7 +19,18 @@ export interface RecordCount {
   readonly isExact: boolean
 }
 
+/** The names go over the wire, so never change one. Treat one that you don't know as OTHER. */
+export type ArchiveProblemCode =
+  /** An object is missing, or differs from what was stored. */
+  | 'ARCHIVE_DAMAGED'
+  /** These two mean the same as the reasons of errors with their names. */
+  | 'ARCHIVE_KEY_MISSING'
+  | 'FOREIGN_ARCHIVE'
+  | 'OTHER'
+
 export interface ArchiveProblem {
+  /** Programs decide by this. Brokers of 0.20 and earlier don't send it. */
+  readonly code: ArchiveProblemCode | undefined
   readonly severity: 'error' | 'warning'
   /** Whole sentences. */
   readonly what: string

@@ -22,17 +22,20 @@ export const maxProblems = 20
 /** The archivist reports once a second. */
 const silenceMs = 15_000
 const silence: ArchiveProblem = {
+  code: 'OTHER',
   severity: 'error',
   what: 'No broker writes points.',
   remedy: 'The cluster needs a majority, and every broker needs archiveUrl. See `streambus cluster status`.',
 }
 const conflicts: Readonly<Record<NonNullable<RegionStatus['conflict']>, ArchiveProblem>> = {
   unfenced: {
+    code: 'OTHER',
     severity: 'error',
     what: 'Both regions take writes. This one is the primary, but the other has not fenced itself.',
     remedy: "Stop the other region's brokers, or give them this release and this region's archive as peerArchiveUrl.",
   },
   undecided: {
+    code: 'OTHER',
     severity: 'error',
     what: 'Both regions are primaries with topics of their own, and neither has followed the other.',
     remedy:
@@ -45,7 +48,7 @@ const conflicts: Readonly<Record<NonNullable<RegionStatus['conflict']>, ArchiveP
 function fenceProblemOf(image: MetadataImage, peer: PeerStatus | undefined): ArchiveProblem | undefined {
   const { role, change, cause } = regionOf(image)
   const hasPoint = image.archive?.point !== undefined
-  const error = (what: string, remedy: string): ArchiveProblem => ({ severity: 'error', what, remedy })
+  const error = (what: string, remedy: string): ArchiveProblem => ({ code: 'OTHER', severity: 'error', what, remedy })
   if (role !== 'fenced' || change !== undefined) return undefined
   if (cause === 'new') {
     return error(

@@ -51,10 +51,19 @@ export function isSwitchStuck({ region: { role, peer, change }, nowMs, intervalM
 
 function roleProblemsOf(archive: ArchiveStatus): ArchiveProblem[] {
   const { role, term, peer, change, conflict } = archive.region
-  const warning = (what: string, remedy: string): ArchiveProblem[] => [{ severity: 'warning', what, remedy }]
+  const warning = (what: string, remedy: string): ArchiveProblem[] => [
+    { code: 'OTHER', severity: 'warning', what, remedy },
+  ]
   if (isSwitchStuck(archive)) {
     const what = 'Neither region takes writes: the other one is silent, and has not taken over.'
-    return [{ severity: 'error', what, remedy: 'Start its brokers, or run `streambus region promote --force` here.' }]
+    return [
+      {
+        code: 'OTHER',
+        severity: 'error',
+        what,
+        remedy: 'Start its brokers, or run `streambus region promote --force` here.',
+      },
+    ]
   }
   if (role === 'fenced' && change === undefined && archive.problems.length === 0)
     return warning(
@@ -106,5 +115,5 @@ export function archiveProblemsOf(archive: ArchiveStatus, uptimeMs: number): Arc
     role === 'standby'
       ? "Check the primary's backups, and that this region can read peerArchiveUrl."
       : 'Check the store, and that all partitions have a leader. For a large backlog, raise archiveBytesPerSecond.'
-  return [...problems, { severity: 'warning', what, remedy }]
+  return [...problems, { code: 'OTHER', severity: 'warning', what, remedy }]
 }

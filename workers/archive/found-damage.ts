@@ -26,6 +26,7 @@ export class FoundDamage {
   problems(): ArchiveProblem[] {
     const topics = [...this.topicIds].flatMap((topicId) => this.host.image().topicById(topicId) ?? [])
     return topics.slice(0, maxReported).map((topic) => ({
+      code: 'ARCHIVE_DAMAGED',
       severity: 'error',
       what: `The backup of ${topic.name} is damaged, so a restore can't finish.`,
       remedy: canUploadAgain(topic)

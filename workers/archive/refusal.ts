@@ -2,7 +2,7 @@
  * The words with which the archive refuses a step, or reports a problem.
  * Runs on: the archive worker. Touches: nothing.
  */
-import type { ArchiveProblem } from '#core/archive/archive-api.js'
+import type { ArchiveProblem, ArchiveProblemCode } from '#core/archive/archive-api.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { ArchiveHost } from './host.js'
 
@@ -19,11 +19,17 @@ export function requireNoRestore(host: ArchiveHost): void {
 }
 
 /** `what` begins the sentence, such as "Backups have stopped". */
-export function problemOf(what: string, error: unknown): ArchiveProblem {
-  const { message, remedy, name, retriable } = StreamBusError.from(error)
+export function problemOf(what: string, thrown: unknown): ArchiveProblem {
+  const error = StreamBusError.from(thrown)
+  const { message, remedy, name, retriable } = error
   // An election passes by itself.
   const severity = retriable && name !== 'ARCHIVE_UNAVAILABLE' ? 'warning' : 'error'
-  return { severity, what: `${what}: ${message}.`, remedy }
+  return { code: problemCodeOf(error), severity, what: `${what}: ${message}.`, remedy }
+}
+
+function problemCodeOf({ name, reason }: StreamBusError): ArchiveProblemCode {
+  if (reason === 'ARCHIVE_KEY_MISSING' || reason === 'FOREIGN_ARCHIVE') return reason
+  return name === 'ARCHIVE_DAMAGED' ? name : 'OTHER'
 }
 
 export function timeText(timeMs: number): string {

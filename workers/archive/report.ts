@@ -21,6 +21,7 @@ export function roundReportOf({ outcome, error }: Rounds, missing: readonly stri
   const head = outcome?.catalog.head
   const stopped = error === undefined ? [] : [problemOf('Backups have stopped', error)]
   const lost: ArchiveProblem = {
+    code: 'ARCHIVE_DAMAGED',
     severity: 'error',
     what: `The store has lost ${listText(missing)}.`,
     remedy:
@@ -52,6 +53,7 @@ function totalsOf({ catalog, problems, backlogBytes }: RoundOutcome): Totals {
   const own: ArchiveProblem[] = namesOf('diverged')
     .slice(0, 5)
     .map((name) => ({
+      code: 'OTHER',
       severity: 'error',
       what: `The log of ${name} has lost records that the archive has, so it is not archived any more.`,
       remedy:
@@ -68,7 +70,12 @@ function totalsOf({ catalog, problems, backlogBytes }: RoundOutcome): Totals {
     catalog.head.region.role !== 'standby'
   ) {
     const what = `No leader archives some partitions of ${listText(namesOf('behind'))}.`
-    own.push({ severity: 'warning', what, remedy: 'Give every broker archiveUrl, and see `streambus cluster status`.' })
+    own.push({
+      code: 'OTHER',
+      severity: 'warning',
+      what,
+      remedy: 'Give every broker archiveUrl, and see `streambus cluster status`.',
+    })
   }
   return {
     storedBytes: entries.reduce((sum, entry) => sum + bytesFrom(entry, entry.start), 0),

@@ -39,6 +39,7 @@ import { type FillOutcome, fillOnce, followStarts } from './topic-copies.js'
 import { followSchemas } from './stored-schemas.js'
 
 const noLogins: ArchiveProblem = {
+  code: 'OTHER',
   severity: 'warning',
   what: 'The primary has users or ACLs, but this standby asks for no login, so everyone can read its topics.',
   remedy: 'Set tokensFile on its brokers, and restart them.',

@@ -89,7 +89,12 @@ export async function copyTables(
     await store([change]).catch((error: unknown) => {
       if (!StreamBusError.is(error) || error.name !== 'INVALID_CONFIG') throw error
       const what = `The setting ${keyOf(change)} was not copied: ${error.message}.`
-      refused.push({ severity: 'warning', what, remedy: 'Give both clusters the same release and configuration.' })
+      refused.push({
+        code: 'OTHER',
+        severity: 'warning',
+        what,
+        remedy: 'Give both clusters the same release and configuration.',
+      })
     })
   }
   const count = changes.length - refused.length

@@ -92,7 +92,7 @@ export class TieredReads {
       this.damage = {
         ...place,
         untilMs: nowMs + damageShownMs,
-        problem: { severity: 'error', what: `A ${what}`, remedy },
+        problem: { code: 'ARCHIVE_DAMAGED', severity: 'error', what: `A ${what}`, remedy },
       }
     }
     if (nowMs < this.nextWarningMs) return

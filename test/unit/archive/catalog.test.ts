@@ -11,6 +11,7 @@ import { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
 import { EndingTransactions } from '#core/coordinators/transaction/ending-transactions.js'
 import { LeaderEpochs } from '#core/storage/log/leader-epoch-checkpoint.js'
 import { sealBatches, unseal } from '#workers/archive/blob-format.js'
+import { problemOf } from '#workers/archive/refusal.js'
 import { shapeOf } from '#workers/archive/topic-copies.js'
 import { ShardArchive } from '#workers/shard/shard-archive.js'
 
@@ -75,6 +76,20 @@ describe('a blob', () => {
       'DATA_FORMAT_TOO_NEW: it has format 2; this release reads 1',
     )
     expect(nameOf(Buffer.from('<html></html>'))).to.equal('ARCHIVE_DAMAGED: it is not an object of a StreamBus archive')
+  })
+
+  it('gives the problems of a missing key and of damage a code', () => {
+    const codeOf = (bytes: Uint8Array, given?: Uint8Array): unknown => {
+      try {
+        return unseal(bytes, given, 'it')
+      } catch (error) {
+        return problemOf('It has failed', error).code
+      }
+    }
+    expect(codeOf(sealed(key))).to.equal('ARCHIVE_KEY_MISSING')
+    expect(codeOf(sealed(key), Buffer.alloc(32, 0xee))).to.equal('ARCHIVE_KEY_MISSING')
+    expect(codeOf(Buffer.from('<html></html>'))).to.equal('ARCHIVE_DAMAGED')
+    expect(codeOf(sealed(undefined).fill(2, 4, 5))).to.equal('OTHER')
   })
 })
 
