@@ -20,8 +20,6 @@ const allowed: Readonly<Record<string, string>> = {
   'src/client/platform/node-errors.ts': 'Some errors of Node.js and ws have only words.',
   'workers/schemas/readers.ts': 'A stack overflow in V8 has only words.',
   'workers/archive/stores/s3-failure.ts': 'Stores report locks and KMS keys only in words.',
-  'src/cli/commands/backup-rehearsal.ts': "The problems in the archive's status have no code.",
-  'src/operator/cluster/restore-steps.ts': "The problems in the archive's status have no code.",
 }
 
 describe('the words of errors', () => {

@@ -33,6 +33,11 @@ export function reasonInReleasedWords({ name, message }: StreamBusError): Reason
   return {}
 }
 
+/** Call it only for a problem of the archive that has no code. It finds the one code that we need from old brokers. */
+export function problemCodeInReleasedWords(what: string): 'FOREIGN_ARCHIVE' | undefined {
+  return what.includes('holds the archive of cluster') ? 'FOREIGN_ARCHIVE' : undefined
+}
+
 /** A refusal of a broker with another secret begins with these words. */
 export const wrongSecretWords = 'clusterSecret differs'
 

@@ -5,7 +5,7 @@
 import { existsSync, statfsSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import type { PointChoice, PointContents, RestorePlan } from '#core/archive/archive-api.js'
-import { errorTable } from '#core/base/errors/error-table.js'
+import { withReason } from '#core/base/errors/error-reasons.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { bytesText, countText } from '#core/base/text/quantities.js'
 import { createToken } from '#src/broker/gateway/token-hashing.js'
@@ -65,17 +65,13 @@ export async function rehearse(invocation: Invocation, options: RehearsalOptions
   try {
     return await unlessInterrupted(invocation, 'the check was interrupted', work)
   } catch (thrown) {
-    const { message } = StreamBusError.from(thrown)
-    if (!lacksKey(message)) throw thrown
+    const { message, reason } = StreamBusError.from(thrown)
+    if (reason !== 'ARCHIVE_KEY_MISSING') throw thrown
     throw new StreamBusError('USAGE', message, { remedy: 'Name a file with all its keys with --key-file FILE.' })
   } finally {
     await folder.remove()
     process.off('SIGHUP', hangUp).off('SIGINT', ignore)
   }
-}
-
-function lacksKey(message: string): boolean {
-  return /is encrypted(, and| with another key)/.test(message)
 }
 
 async function withScratchBroker<Result>(
@@ -131,10 +127,13 @@ async function restoreInto(
     if (restore === undefined) return undefined
     if (restore.doneBytes > doneBytes) [doneBytes, movedMs] = [restore.doneBytes, clock.nowMs()]
     const error = problems.find(({ severity }) => severity === 'error')
-    const isDamaged = error?.remedy === errorTable.ARCHIVE_DAMAGED.remedy
-    if (error !== undefined && (isDamaged || lacksKey(error.what) || clock.nowMs() - movedMs > patienceMs)) {
+    const isDamaged = error?.code === 'ARCHIVE_DAMAGED'
+    const lacksKey = error?.code === 'ARCHIVE_KEY_MISSING'
+    if (error !== undefined && (isDamaged || lacksKey || clock.nowMs() - movedMs > patienceMs)) {
       const what = `${pointText(point)} could not be restored: ${error.what.replace(/\.$/, '')}`
-      throw new StreamBusError(isDamaged ? 'ARCHIVE_DAMAGED' : 'ARCHIVE_UNAVAILABLE', what, { remedy: error.remedy })
+      const name = isDamaged ? 'ARCHIVE_DAMAGED' : 'ARCHIVE_UNAVAILABLE'
+      const failure = new StreamBusError(name, what, { remedy: error.remedy })
+      throw withReason(failure, lacksKey ? { reason: 'ARCHIVE_KEY_MISSING' } : {})
     }
     return `restoring into a scratch folder: ${restoreText(restore)}`
   })

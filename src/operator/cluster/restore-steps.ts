@@ -2,6 +2,7 @@
  * The rules of `nextStep` that fill a new cluster from a backup, and wait for backups. They never replace a topic.
  * Runs on: the operator. Touches: nothing.
  */
+import { problemCodeInReleasedWords } from '#core/base/errors/released-words.js'
 import { bytesText } from '#core/base/text/quantities.js'
 import type { RestoreStatus } from '../resources.js'
 import { trustedView, reasonToWait } from './stability.js'
@@ -65,7 +66,8 @@ export function backupStep(observation: Observation): Step | undefined {
   if (problem === undefined) {
     return archive.wholeMs ? undefined : { reason: 'WaitingForBackup', message: 'Waiting for the first backup.' }
   }
-  const remedy = problem.what.includes('holds the archive of cluster')
+  const isForeign = (problem.code ?? problemCodeInReleasedWords(problem.what)) === 'FOREIGN_ARCHIVE'
+  const remedy = isForeign
     ? 'To restore that cluster, set spec.restore to {}. Otherwise choose another place in spec.backup.'
     : inSpecTerms(problem.remedy)
   return { reason: 'BackupFailing', message: `${problem.what} ${remedy}`, isWarning: true }

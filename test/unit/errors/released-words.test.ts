@@ -4,12 +4,17 @@
  */
 import { readFileSync } from 'node:fs'
 import { expect } from 'chai'
+import type { ArchiveProblem } from '#core/archive/archive-api.js'
 import type { ByteWriter } from '#core/base/bytes/byte-writer.js'
 import { encodeUtf8 } from '#core/base/bytes/utf8.js'
 import { brokerConfigOf } from '#core/base/config/broker-config.js'
 import { type ErrorReason, reasonFieldsOf, withReason } from '#core/base/errors/error-reasons.js'
 import type { ErrorName } from '#core/base/errors/error-table.js'
-import { reasonInReleasedWords, wrongSecretWords } from '#core/base/errors/released-words.js'
+import {
+  problemCodeInReleasedWords,
+  reasonInReleasedWords,
+  wrongSecretWords,
+} from '#core/base/errors/released-words.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { ClientSession } from '#core/client/client-session.js'
 import { checkCommand, encodeCommand, type MetadataCommand } from '#core/cluster/metadata/metadata-command.js'
@@ -37,6 +42,8 @@ import { ticketCrypto } from '#src/broker/gateway/ticket-crypto.js'
 import { tokenHashing } from '#src/broker/gateway/token-hashing.js'
 import { silentLog } from '#src/broker/process/log-sink.js'
 import { userSecrets } from '#src/broker/security/user-secrets.js'
+import { Ownership } from '#workers/archive/ownership.js'
+import { problemOf } from '#workers/archive/refusal.js'
 import { refusalIn, sendRefusal } from '#workers/peer/refusal-frames.js'
 import { Kind } from '#workers/peer/wire.js'
 import { founded, member } from '../quorum/brokers.js'
@@ -54,6 +61,7 @@ interface PinnedError {
 const vector = JSON.parse(readFileSync('test/vectors/released-words.json', 'utf8')) as {
   readonly errors: readonly PinnedError[]
   readonly refusals: readonly { readonly cause: RefusalCause; readonly pattern: string; readonly text: string }[]
+  readonly archiveProblems: readonly { readonly code: string; readonly pattern: string; readonly what: string }[]
 }
 const pinned = (name: string): PinnedError => vector.errors.find((one) => one.case === name)!
 const foundedImage = (): MetadataImage => MetadataImage.parse(founded().data)
@@ -121,6 +129,17 @@ const realErrors: Readonly<Record<string, () => StreamBusError | Promise<StreamB
   'postponed sign-in': () => postponed('the provider is down'),
   'expiry in an outage': () => expiredInOutage(0),
   'unknown call': () => unknownCall(),
+}
+
+/** The problem of a new cluster whose store has another owner. */
+async function foreignArchiveProblem(): Promise<ArchiveProblem> {
+  const image = { clusterId: 'a'.repeat(32), cluster: { featureLevel: 5 } }
+  const host = { image: () => image, config: brokerConfigOf({}) }
+  const own = { url: 's3://backups/shop', owner: () => Promise.resolve({ clusterId: 'b'.repeat(32) }) }
+  return new Ownership(host as never, { own } as never).open().then(
+    () => expect.fail('the archive was opened'),
+    (error: unknown) => problemOf('Backups have stopped', error),
+  )
 }
 
 /** Returns the error that a client's request gets if a broker of this version answers with the pinned words. */
@@ -217,4 +236,12 @@ describe('the words that released programs look for', () => {
       }
     })
   }
+
+  it("stay in the problem of a cluster that finds another one's archive", async () => {
+    const { code, pattern, what } = vector.archiveProblems[0]!
+    const problem = await foreignArchiveProblem()
+    expect(problem.code).to.equal(code)
+    expect(problem.what).to.match(new RegExp(pattern))
+    expect(problemCodeInReleasedWords(what)).to.equal(code)
+  })
 })

@@ -133,6 +133,16 @@ describe("the operator's next step", () => {
     }
   })
 
+  it("suggests spec.restore by a problem's code, and by its words only if the broker is old", () => {
+    const what = 'x holds the archive of cluster y'
+    const suggests = (problem: object): boolean => {
+      const archive = { problems: [{ remedy: 'Look.', ...problem }] }
+      return nextStep(observed({ 'view.topics': 0, 'view.archive': archive })).message.includes('set spec.restore')
+    }
+    const problems = [{ code: 'FOREIGN_ARCHIVE', what: 'other words' }, { what }, { code: 'OTHER', what }]
+    expect(problems.map(suggests)).to.deep.equal([true, true, false])
+  })
+
   it("holds users back for a cluster's restore, but not for a topic's", () => {
     expect(awaitsRestore(observed(oldArchive))).to.equal(true)
     expect(awaitsRestore(observed({ ...ownArchive, 'view.archive.restore': {} }))).to.equal(false)
