@@ -8,12 +8,13 @@ import { join } from 'node:path'
 import { prepare, root } from './prepare.mjs'
 
 const codeFolders = ['native-free-core', 'workers', 'src', 'console', 'test', 'bench', 'examples']
+const lintedFolders = [...codeFolders, 'tools', 'bin']
 
 /** @type {Record<string, () => { passed: boolean, output: string }>} */
 const checks = {
   types: () => runNode('tools/typecheck.mjs'),
   format: () => runPackage('@biomejs/biome/bin/biome', ['format', '--max-diagnostics=20', '.']),
-  lint: () => runPackage('oxlint/bin/oxlint', ['--type-aware', '--deny-warnings', ...existing(codeFolders), 'tools']),
+  lint: () => runPackage('oxlint/bin/oxlint', ['--type-aware', '--deny-warnings', ...existing(lintedFolders)]),
   folders: checkFolderRules,
   lock: () => runNode('tools/complete-lock.mjs', '--check'),
   codecs: () => runNode('tools/generate-codecs.mjs', '--check'),

@@ -1,9 +1,9 @@
 /**
- * New files in tools/ and bin/ are TypeScript, because the linter and the type checker skip the JavaScript there.
+ * New files in tools/ and bin/ are TypeScript, because the type checker skips the JavaScript there.
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { listFiles } from './source-tree.js'
+import { exists, listFiles, readText } from './source-tree.js'
 
 /** The JavaScript files that each folder may have. Names leave this table, and none is added. */
 const allowed: Readonly<Record<string, string>> = {
@@ -42,5 +42,11 @@ describe('tools/ and bin/', () => {
     )
     const found = ['tools', 'bin'].flatMap((folder) => listFiles(['.js', '.mjs', '.cjs', '.jsx'], folder))
     expect(found.filter((path) => !known.includes(path))).to.deep.equal([])
+  })
+
+  it('are linted, but for the files that .oxlintrc.json names one by one', () => {
+    const { ignorePatterns } = JSON.parse(readText('.oxlintrc.json')) as { ignorePatterns: string[] }
+    const skipped = ignorePatterns.filter((pattern) => /^(tools|bin)\//.test(pattern))
+    expect(skipped.filter((path) => !exists(path))).to.deep.equal([])
   })
 })
