@@ -13,10 +13,10 @@ kube() { kubectl --namespace "$namespace" "$@"; }
 # Runs in a pod, and asks its broker on loopback, so the certificate needs no check. Prints what to wait for, or "calm".
 ask_broker='
 const token = require("fs").readFileSync(0, "utf8").trim()
-const options = { headers: { authorization: `Bearer ${token}` }, rejectUnauthorized: false }
+const options = { headers: { authorization: "Bearer " + token }, rejectUnauthorized: false }
 require("https").get("https://127.0.0.1:9400/v1/cluster", options, async (answer) => {
   const { cluster, detail } = await require("stream/consumers").json(answer)
-  if (cluster === undefined) return console.log(`${answer.statusCode}: ${detail}`)
+  if (cluster === undefined) return console.log(answer.statusCode + ": " + detail)
   const { sets, moves, metadataLeader, problems } = cluster
   const isInSync = sets.every(({ leader, copies }) => leader >= 0 && copies.every(({ state }) => state === "in sync"))
   const isCalm = isInSync && metadataLeader >= 0 && moves.length === 0
@@ -39,10 +39,11 @@ evict() {
 while :; do
   state=$(kube get statefulset streambus --output \
     'jsonpath={.metadata.generation} {.status.observedGeneration} {.spec.replicas} {.status.updateRevision}')
-  set -- $state
-  [ "$1" = "${2:-}" ] || { wait_for 'Kubernetes has not seen the change yet'; continue; }
-  replicas=$3
-  revision=$4
+  read -r generation observed replicas revision <<END
+$state
+END
+  [ "$generation" = "$observed" ] || { wait_for 'Kubernetes has not seen the change yet'; continue; }
+  : "${revision:?the StatefulSet has no updateRevision}"
   # name,revision,ready,ending
   pods=$(kube get pods --selector app.kubernetes.io/name=streambus,statefulset.kubernetes.io/pod-name --output \
     'jsonpath={range .items[*]}{.metadata.name},{.metadata.labels.controller-revision-hash},{.status.conditions[?(@.type=="Ready")].status},{.metadata.deletionTimestamp}{"\n"}{end}')

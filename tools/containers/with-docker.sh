@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # with-docker.sh COMMAND...: runs the command beside a new Docker engine, and ends with its exit code.
 source "$(dirname "$0")/../kubernetes/common.sh"
+scripts=$(dirname "$(realpath "$0")")
 [ $# -gt 0 ] || { echo 'usage: with-docker.sh COMMAND...' >&2; exit 2; }
 # As process 1 of its own namespaces. When it ends, the kernel ends all that it has started.
 [ $$ = 1 ] || exec unshare --pid --kill-child --mount-proc --mount --net --uts --ipc "$0" "$@"

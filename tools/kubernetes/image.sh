@@ -2,6 +2,7 @@
 # Builds this clone's Containerfile without a network. Run `npm ci` first: the image installs from npm's cache.
 # With --with-previous it also builds the release before this one, to upgrade from.
 source "$(dirname "$0")/common.sh"
+scripts=$(dirname "$(realpath "$0")")
 # buildah's mounts then end with this script.
 [ "${1:-}" = --unshared ] || exec unshare --mount "$0" --unshared "$@"
 

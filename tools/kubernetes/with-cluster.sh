@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # with-cluster.sh COMMAND...: runs the command beside a new Kubernetes, and ends with its exit code.
 source "$(dirname "$0")/common.sh"
+scripts=$(dirname "$(realpath "$0")")
 [ $# -gt 0 ] || { echo 'usage: with-cluster.sh COMMAND...' >&2; exit 2; }
 # As process 1 of its own namespaces. When it ends, the kernel ends all that it has started.
 [ $$ = 1 ] || exec unshare --pid --kill-child --mount-proc --mount --net --uts --ipc "$0" "$@"
@@ -109,7 +110,7 @@ start_node() {
   # Nothing provisions volumes, so claims draw on these.
   for index in {1..40}; do
     mkdir -p "volumes/$index"
-    fill_in config/volume.yaml $index
+    fill_in config/volume.yaml "$index"
   done | cat "$scripts/config/storage-class.yaml" - | kubectl create --filename - >/dev/null
   patiently kubectl wait node/only --for condition=Ready --timeout 1s
   patiently kubectl get serviceaccount default

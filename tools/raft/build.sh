@@ -26,6 +26,6 @@ cp -r "$source" "$work/raft"
 chmod -R u+w "$work/raft"
 node "$here/generate-twin.mjs" "$source/raftpb/raft.pb.go" "$work/raft/raftpb/raft.pb.go"
 gofmt -w "$work/raft/raftpb/raft.pb.go"
-GOOS=wasip1 GOARCH=wasm CGO_ENABLED=0 GOFLAGS= go build -buildmode=c-shared -trimpath -buildvcs=false \
+GOOS=wasip1 GOARCH=wasm CGO_ENABLED=0 GOFLAGS='' go build -buildmode=c-shared -trimpath -buildvcs=false \
   -ldflags='-s -w -buildid=' -o "$out" .
 [ -n "$2" ] || rm -rf "$work"
