@@ -1,7 +1,7 @@
 """A small StreamBus client: Python's standard library, one thread, one connection.
 
-It follows docs/reference/writing-a-client.md section by section, and its codecs come from docs/protocol/messages.json. Read it as
-an example of how a client works, and copy what you need. It is slow, and it knows no codec but gzip.
+It follows docs/reference/writing-a-client.md section by section, and its codecs come from docs/protocol/messages.json.
+Read it as an example of how a client works, and copy what you need. It is slow, and it knows no codec but gzip.
 """
 import base64
 import gzip
@@ -181,7 +181,7 @@ def murmur2(data):
 
 # ---- A WebSocket (RFC 6455)
 
-class Closed(Exception):
+class ClosedError(Exception):
     def __init__(self, code):
         super().__init__(f'the connection ended with close code {code}')
         self.code = code
@@ -205,7 +205,7 @@ class WebSocket:
     def read(self):
         data = self.socket.recv(1 << 16)
         if not data:
-            raise Closed(1006)
+            raise ClosedError(1006)
         return data
 
     def send(self, payload, opcode=2):
@@ -224,7 +224,7 @@ class WebSocket:
     def receive(self, timeout):
         """The frames that have arrived. If there is none, waits for as long as `timeout` seconds."""
         if self.close_code:
-            raise Closed(self.close_code)
+            raise ClosedError(self.close_code)
         if select.select([self.socket], [], [], timeout)[0]:
             self.buffer += self.read()
         frames = []
@@ -274,7 +274,7 @@ MAX_IN_FLIGHT = 5
 ANSWER_SECONDS = 30
 
 
-class Refused(Exception):
+class RefusedError(Exception):
     """The broker answered with an error that the client can't handle by itself."""
 
     def __init__(self, error):
@@ -322,13 +322,13 @@ class Client:
             try:
                 self.open()
                 return
-            except (OSError, Closed) as error:
+            except (OSError, ClosedError) as error:
                 self.pause(error)
 
     def pause(self, error):
         row = close_codes.get(getattr(error, 'code', None))
         if row and not row['reconnect']:
-            raise Refused(self.failure) if self.failure else error
+            raise RefusedError(self.failure) if self.failure else error
         ceiling = min(2, 0.1 * 2 ** self.attempts)
         self.attempts += 1
         time.sleep(ceiling * random.uniform(0.5, 1))
@@ -365,7 +365,7 @@ class Client:
             self.step(1)
         answer, error = answers[0]
         if error:
-            raise Refused(error)
+            raise RefusedError(error)
         return answer
 
     def step(self, timeout):
@@ -388,7 +388,8 @@ class Client:
             elif then:
                 then(body.fields(messages[name]['response']), None)
         elif name == 'Delivery':
-            self.delivered(**body.fields(messages[name]['fields']))
+            delivery = body.fields(messages[name]['fields'])
+            self.delivered(delivery['subscriptionId'], delivery['batches'])
         elif name == 'SubscriptionEnd':
             end = body.fields(messages[name]['fields'])
             self.ended(end['subscriptionId'], error_of(end['code'], end['message']))
@@ -409,7 +410,7 @@ class Client:
         found = self.wait(self.request('Metadata', all=False, names=sorted(self.topics)))['topics']
         missing = set(self.topics) - {topic['name'] for topic in found}
         if missing:
-            raise Refused(error_of(3, f'there is no topic {", ".join(missing)}'))
+            raise RefusedError(error_of(3, f'there is no topic {", ".join(missing)}'))
         for topic in found:
             partitions = self.topics[topic['name']]
             partitions += [Partition() for _ in topic['partitions'][len(partitions):]]
@@ -485,7 +486,7 @@ class Client:
             first.sequence, second.sequence = batch.sequence, (batch.sequence + half) % 2 ** 31
             partition.batches[:1] = [first, second]
         elif action != 'retry':
-            raise Refused(error)
+            raise RefusedError(error)
         partition.retry_at = time.monotonic() + min(1, 0.05 * 2 ** partition.retries)
         partition.retries += 1
 
@@ -512,16 +513,16 @@ class Client:
 
     def ended(self, number, error):
         if error['action'] != 'retry':
-            raise Refused(error)
+            raise RefusedError(error)
         self.subscribe_again(number)
 
-    def delivered(self, subscriptionId, highWatermark, batches):
-        subscription = self.subscriptions[subscriptionId]
+    def delivered(self, number, batches):
+        subscription = self.subscriptions[number]
         for record in decode_batches(batches):
             if record['offset'] >= subscription[1]:
                 subscription[1] = record['offset'] + 1
                 subscription[2](record)
-        self.out.append(message('Credit', 0, subscriptionId=subscriptionId, creditBytes=len(batches)))
+        self.out.append(message('Credit', 0, subscriptionId=number, creditBytes=len(batches)))
 
     # Reconnect
 
@@ -538,7 +539,7 @@ class Client:
                 self.step(0.02)
                 if any(time.monotonic() - since > ANSWER_SECONDS for _, since in self.pending.values()):
                     raise TimeoutError('a request has no answer')
-            except (OSError, Closed) as error:
+            except (OSError, ClosedError) as error:
                 self.socket.drop()
                 self.pause(error)
                 self.connect()

@@ -7,7 +7,8 @@ name = os.environ["KAFKA_GROUP"]
 common = {"bootstrap.servers": os.environ["KAFKA_BROKERS"]}
 producer = Producer({**common, "transactional.id": name})
 producer.init_transactions()
-consumer = Consumer({**common, "group.id": name, "group.instance.id": name, "auto.offset.reset": "earliest", "enable.auto.commit": False})
+consumer = Consumer({**common, "group.id": name, "group.instance.id": name,
+                     "auto.offset.reset": "earliest", "enable.auto.commit": False})
 consumer.subscribe(["orders"])
 for count in itertools.count():
     orders = [order for order in consumer.consume(100, 0.1) if not order.error()]

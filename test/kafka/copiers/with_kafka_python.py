@@ -7,8 +7,8 @@ name = os.environ["KAFKA_GROUP"]
 brokers = os.environ["KAFKA_BROKERS"].split(",")
 producer = KafkaProducer(bootstrap_servers=brokers, transactional_id=name)
 producer.init_transactions()
-consumer = KafkaConsumer("orders", bootstrap_servers=brokers, group_id=name, group_instance_id=name, auto_offset_reset="earliest",
-                         enable_auto_commit=False, isolation_level="read_committed")
+consumer = KafkaConsumer("orders", bootstrap_servers=brokers, group_id=name, group_instance_id=name,
+                         auto_offset_reset="earliest", enable_auto_commit=False, isolation_level="read_committed")
 for count in itertools.count():
     polled = consumer.poll(timeout_ms=100)
     if not polled:
