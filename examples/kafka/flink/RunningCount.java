@@ -72,6 +72,7 @@ public class RunningCount {
   }
 
   public static class Count extends RichMapFunction<String, String> {
+    private static final long serialVersionUID = 1L;
     private transient ValueState<Long> count;
 
     @Override
