@@ -103,11 +103,14 @@ class Rounds {
     await this.workload.open()
     while (this.round < rounds && performance.now() < endMs) {
       this.round++
+      const { acknowledged } = this.workload.figures
       this.workload.resume()
       await pass(random.between(100, lifeMs))
       await this.die()
       await this.start()
       await this.workload.drain()
+      // Failed sends are allowed, and would leave nothing to verify.
+      if (this.workload.figures.acknowledged === acknowledged) throw new Error('no record was acknowledged')
       await this.workload.verify()
       if (this.round % deleteEvery === 0) await this.workload.deleteOld()
       this.say(JSON.stringify(this.figures))
