@@ -6,7 +6,6 @@
  *   - every acknowledged record is at the offset that was acknowledged, unless retention passed it,
  *   - offsets are dense from the log start to the end,
  *   - counts of an idempotent producer rise by one: nothing doubled, lost or out of order,
- *   - counts of the other producer's acknowledged records rise,
  *   - records that were deleted stay deleted, and retention by size leaves at least that size.
  */
 import { type Client, type ConsumedRecord, connect, type Producer, StreamBusError } from '#src/client/index.js'
