@@ -270,8 +270,12 @@ class ConnectionsRun {
       const ws = new RawWebSocket(port, 'streambus.json.v1')
       this.open.push(ws)
       await ws.answered
+      const answer = new Promise<string>((resolve) => (ws.onMessage = (payload) => resolve(payload.toString())))
       ws.send(Buffer.from('{"op":"subscribe","topic":"much","partition":0,"from":"earliest"}'), true)
+      const first = await Promise.race([answer, ws.ended.then(() => 'the end of the connection')])
       ws.pause()
+      if (!first.includes('"subscription":'))
+        throw new Error(`a slow reader has not subscribed: ${first.slice(0, 300)}`)
     }
     await pass(3000)
     const memory = this.judgeMemory('slow readers', slowReaders + 2)
