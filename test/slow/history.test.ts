@@ -74,7 +74,9 @@ describe('the history on disk', () => {
     // What was before the start comes once, though the topic is read again and again.
     await historyWith((history) => history.samples.length > samples.length)
     const seenMs = Math.max(samples.at(-1)!.timeMs, ...events.map(({ timeMs }) => timeMs))
+    await historyWith((history) => history.samples.at(-1)!.timeMs > seenMs)
     const again = await askBroker(client, 'GetHistory', { sinceMs: seenMs })
+    expect(again.samples).to.have.length.above(0)
     expect(again.samples.every(({ timeMs }) => timeMs > seenMs)).to.equal(true)
     expect(again.events).to.deep.equal([])
     await stop()
