@@ -281,6 +281,10 @@ class RefusedError(Exception):
         super().__init__(f"{error['name']}: {error['text']}")
 
 
+# Programs may catch them by these names too.
+Closed, Refused = ClosedError, RefusedError
+
+
 def error_of(code, text):
     return {**errors.get(code, errors[-1]), 'text': text}
 
