@@ -29,6 +29,7 @@ async function test(allArgs) {
   }
   if (specs.length === 0) return fail(`no test found in ${paths.join(', ') || 'test/'}`)
   const results = await runInLanes({ specs, args: mochaArgs })
+  if (results.passed + results.failed + results.skipped === 0) return fail(`no test matches ${mochaArgs.join(' ')}`)
   if (allArgs.includes('--save-times')) await runner.saveTimes(results)
   console.log(await runner.describeTimes(results, allArgs.includes('--times') ? 'files' : 'suites'))
   for (const line of runner.skipLines(results)) console.log(line)
