@@ -84,7 +84,7 @@ export const brokerConfigTable = {
   chaos: booleanRow(false,
     'Let administrators inject faults with streambus chaos run.'),
   frontEnd: choiceRow('auto', ['auto', 'uws', 'ws'],
-    'The WebSocket server: uws (uWebSockets.js, faster), ws, or auto. auto chooses ws with TLS, with tokens, beyond '
+    'The WebSocket server: uws (uWebSockets.js), ws, or auto. auto chooses ws with TLS, with tokens, beyond '
     + 'loopback, and where the binary of uws does not fit; docs/operating/security.md explains why.'),
   socketThreads: integerRow(0, 0, 64, 'count',
     'Threads that take TCP, TLS and framing off the main thread, for WebSocket and HTTP. They run ws, and need Linux. '
