@@ -52,7 +52,11 @@ export function findTests(paths) {
 const secondsFile = join(root, 'test/file-seconds.json')
 
 /** These are TypeScript, so they can only be loaded after the build. */
-const built = (name) => import(`../build/tools/tests/${name}.js`)
+const built = {
+  groups: () => import('../build/tools/tests/file-groups.js'),
+  spareTime: () => import('../build/tools/tests/spare-time.js'),
+  table: () => import('../build/tools/tests/time-table.js'),
+}
 
 /** More processes than this would run out of memory before they run out of processors. */
 const maxLanes = 6
@@ -83,7 +87,7 @@ function addResults(sum, results) {
  * @returns {Promise<Results>} the sums
  */
 export async function runInLanes({ specs, args, node }) {
-  const [{ groupsOf, readFileSeconds }, { hasSpareTime }] = await Promise.all(['file-groups', 'spare-time'].map(built))
+  const [{ groupsOf, readFileSeconds }, { hasSpareTime }] = await Promise.all([built.groups(), built.spareTime()])
   const waiting = groupsOf(specs, readFileSeconds(secondsFile))
   if (waiting.length === 1) return runMocha({ specs, args, node })
   const sum = noResults()
@@ -223,7 +227,7 @@ export function failureSummary({ failures }) {
  * @returns {Promise<string>}
  */
 export async function describeTimes({ times }, rows) {
-  const [{ suiteOf }, { sumOf, timeTable }] = await Promise.all([built('file-groups'), built('time-table')])
+  const [{ suiteOf }, { sumOf, timeTable }] = await Promise.all([built.groups(), built.table()])
   const files = Object.entries(times)
   const timesOf = (suite) => sumOf(files.flatMap(([file, one]) => (suiteOf(file) === suite ? [one] : [])))
   const suites = [...new Set(files.map(([file]) => suiteOf(file)))].map((suite) => [suite, timesOf(suite)])
@@ -232,7 +236,7 @@ export async function describeTimes({ times }, rows) {
 
 /** @param {Results} results */
 export async function saveTimes({ times }) {
-  const { saveFileSeconds } = await built('file-groups')
+  const { saveFileSeconds } = await built.groups()
   const measured = Object.fromEntries(Object.entries(times).map(([file, { seconds }]) => [file, seconds]))
   saveFileSeconds(secondsFile, measured, (file) => existsSync(join(root, file)))
 }

@@ -59,6 +59,21 @@ const borrowed = [
   'test/tracing/collector.ts',
 ]
 const grpcApi = ['sdk/proto/', 'src/broker/grpc/', 'native-free-core/coordinators/', 'test/sdk/', ...borrowed]
+/** Go and Java among the tests and benchmarks. */
+const foreignPrograms = [
+  'bench/flow/KeyedCount.java',
+  'bench/single/KafkaDriver.java',
+  'bench/single/nats-driver/',
+  'test/compat/kafka/',
+  'test/flow/kafka-streams/',
+  'test/kafka/Company.java',
+  'test/kafka/Tools.java',
+  'test/kafka/bearer/',
+  'test/kafka/copiers/',
+  'test/kafka/read_committed.go',
+  'test/kafka/sarama_admin.go',
+  'test/tracing/collector/',
+]
 const languages = ['go', 'java', 'python', 'rust'] as const
 
 /** `together` has the tests that need all four. */
@@ -104,7 +119,15 @@ export const parts: readonly Part[] = [
       '.oxlintrc.json',
       '.dependency-cruiser',
     ],
-    steps: { busy: ['npm run check'] },
+    steps: { busy: ['npm run check', 'tools/lint-others.sh shell python gofmt'] },
+  },
+  {
+    // These two compile the programs, with all that they depend on.
+    name: 'lint-go-java',
+    job: 'checks',
+    when: 'occasional',
+    paths: ['tools/lint-others.sh', 'tools/raft/', 'tools/porcupine/', 'examples/kafka/', ...foreignPrograms],
+    steps: { busy: ['tools/lint-others.sh go java'] },
   },
   {
     name: 'slow',

@@ -130,6 +130,12 @@ describe('the table of parts', () => {
     }
   })
 
+  it('lints Go and Java outside the SDKs when one of their files has changed', () => {
+    const files = listFiles(['.go', '.java']).filter((path) => !path.startsWith('sdk/'))
+    expect(files).to.have.length.above(10)
+    expect(files.filter((path) => !selected([path]).includes('lint-go-java'))).to.deep.equal([])
+  })
+
   /** The ordinary parts exercise these, so a change to them need not start hours of occasional ones. */
   const isCommon = (path: string): boolean => /^(test\/(support|tidy|vectors)|bench\/support)\//.test(path)
 
