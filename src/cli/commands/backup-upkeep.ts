@@ -46,7 +46,9 @@ export async function forget(invocation: Invocation, name: string | undefined, o
     )
     await approve(invocation, options, `forget ${what}`, { name, beforeMs: before })
     const beforeMs = isNow ? Math.max(before, Date.now()) : before
-    const { oldest, point } = await session.ask('forget', { name, beforeMs })
+    // Only the point that this request writes shares nothing with earlier ones. It stays whatever the time is, while
+    // our own time would keep a point that began as the request travelled, or by a clock that is ahead of ours.
+    const { oldest, point } = await session.ask('forget', { name, beforeMs: isNow ? Number.MAX_SAFE_INTEGER : before })
     const isErasing = name === undefined && point !== undefined && options.wait !== false
     const erasure = isErasing ? await erase(session, point) : undefined
     printSentences(invocation, erasure?.left ?? [])

@@ -41,6 +41,19 @@ describe('the upkeep of an archive', () => {
     )
   })
 
+  it("erases all before now, although a point has begun after the command's own time", async () => {
+    one = await stage.start('one', { archiveIntervalMs: 600_000 })
+    await filled(one, 'orders', 10)
+    await one.admin.createTopic({ name: 'people' })
+    await one.write('people', 0, 1, 0, () => ({ key: 'please erase me' }))
+    await one.admin.deleteTopic('people')
+    writeFileSync(`${stage.folder}/clock`, '-600000')
+    const preload = new URL('../../support/shifted-clock.js', import.meta.url)
+    const env = { NODE_OPTIONS: `--import=${preload.href}`, STREAMBUS_TEST_CLOCK: `${stage.folder}/clock` }
+    const { text } = await type(one, 'backup forget --before 0s --yes', 0, { env })
+    expect([objectsWith('please erase me'), text.includes('share')]).to.deep.equal([[], false])
+  })
+
   it('names deleted records that were uploaded with their batch, and a topic that has only just gone', async () => {
     one = await stage.start('one', { archiveIntervalMs: 600_000 })
     await filled(one, 'people', 10)
