@@ -24,7 +24,6 @@ const small = 'port: 0\njournalMemoryBytes: 4MiB\nvolatileMemoryBytes: 2MiB\nsha
 
 describe('a broker under systemd', () => {
   let folder: string
-  let stuck: string
   let config: string
   let socket: DatagramSocket | undefined
   let child: ChildProcess | undefined
@@ -36,13 +35,16 @@ describe('a broker under systemd', () => {
 
   beforeEach(() => {
     folder = mkdtempSync(join(tmpdir(), 'streambus-systemd-'))
-    stuck = join(folder, 'stuck')
     config = join(folder, 'broker.yaml')
     writeConfig('')
   })
 
+  function freeDisks(): void {
+    for (const worker of ['shard', 'metadata']) rmSync(join(folder, worker), { force: true })
+  }
+
   afterEach(async () => {
-    rmSync(stuck, { force: true })
+    freeDisks()
     if (child !== undefined && child.exitCode === null) {
       child.kill('SIGKILL')
       await ended()
@@ -59,7 +61,7 @@ describe('a broker under systemd', () => {
     said = ''
     const { NOTIFY_SOCKET: _socket, WATCHDOG_USEC: _interval, ...env } = process.env
     child = spawn(process.execPath, [mainFile, config, stuckDisk], {
-      env: { ...env, STREAMBUS_TEST_STUCK: stuck, ...environment },
+      env: { ...env, STREAMBUS_TEST_STUCK: folder, ...environment },
       stdio: ['ignore', 'pipe', 'pipe'],
     })
     child.stdout!.on('data', (chunk) => (said += chunk))
@@ -115,15 +117,17 @@ describe('a broker under systemd', () => {
     const producer = client.producer()
     await producer.send({ topic: 't', partition: 0, value: 'a' })
     const works = {
-      'shard [01]': () => producer.send({ topic: 't', partition: 0, value: 'b' }),
+      shard: () => producer.send({ topic: 't', partition: 0, value: 'b' }),
       metadata: () => client.admin().createTopic({ name: 'other' }),
     }
     try {
       for (const [worker, work] of Object.entries(works)) {
         said = ''
-        writeFileSync(stuck, '')
+        writeFileSync(join(folder, worker), '')
         const done = work()
-        await whileRunningUntil(() => new RegExp(`"${worker} has not answered for \\d+ ms`).test(said))
+        await whileRunningUntil(() =>
+          new RegExp(`"${worker}( [01](, shard 1)?)? has not answered for \\d+ ms`).test(said),
+        )
         // The interval is 300 ms: in a second there would be many. On a busy machine another worker may have been late
         // before this one was stuck, so that signs came again: then the next second has none.
         let before: number
@@ -131,13 +135,13 @@ describe('a broker under systemd', () => {
           before = signs()
           await pass(1000)
         } while (signs() !== before)
-        rmSync(stuck)
+        freeDisks()
         await done
         await whileRunningUntil(() => signs() > before)
         await whileRunningUntil(() => said.includes('answers again'))
       }
     } finally {
-      rmSync(stuck, { force: true })
+      freeDisks()
       await producer.close()
       await client.close()
     }
@@ -254,7 +258,7 @@ describe('a broker under systemd', () => {
     const port = /127\.0\.0\.1:(\d+)/.exec(notices.received[0]!)![1]!
     const client = await connect({ server: `127.0.0.1:${port}` })
     await client.admin().alterBrokerConfig({ shutdownTimeoutMs: '200ms' })
-    writeFileSync(stuck, '')
+    for (const worker of ['shard', 'metadata']) writeFileSync(join(folder, worker), '')
     await client.close()
     child!.kill('SIGTERM')
     await whileRunningUntil(() => said.includes('not settled after 200 ms')).catch(() => undefined)

@@ -1,19 +1,22 @@
 /**
- * A disk whose writes do not return while the file that STREAMBUS_TEST_STUCK names is there.
+ * A disk whose writes do not return while there is a file named after its worker, `shard` or `metadata`, in the folder
+ * that STREAMBUS_TEST_STUCK names.
  * Runs on: every worker of a broker that is given it as diskModule.
  */
 import { existsSync } from 'node:fs'
 import { createDisk as createRealDisk, type Disk } from '#workers/shared/disk.js'
 
-const path = process.env['STREAMBUS_TEST_STUCK'] ?? ''
+const folder = process.env['STREAMBUS_TEST_STUCK'] ?? ''
 const word = new Int32Array(new SharedArrayBuffer(4))
 
-function waitWhileStuck(): void {
-  while (path !== '' && existsSync(path)) Atomics.wait(word, 0, 0, 5)
+function waitWhileStuck(worker: string): void {
+  while (folder !== '' && existsSync(`${folder}/${worker}`)) Atomics.wait(word, 0, 0, 5)
 }
 
 export function createDisk(): Disk {
   const disk = createRealDisk()
+  // Node.js 20 doesn't tell a thread its name, but the caller's file has it.
+  const worker = /\/metadata[\d.]*\.c?js/.test(new Error().stack!) ? 'metadata' : 'shard'
   return new Proxy(disk, {
     get(target, name) {
       const member: unknown = Reflect.get(target, name)
@@ -21,7 +24,7 @@ export function createDisk(): Disk {
       const method = (member as (...args: unknown[]) => unknown).bind(target)
       if (name !== 'write' && name !== 'writev') return method
       return (...args: unknown[]) => {
-        waitWhileStuck()
+        waitWhileStuck(worker)
         return method(...args)
       }
     },
