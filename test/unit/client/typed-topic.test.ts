@@ -59,9 +59,9 @@ describe('codecs', () => {
       const property = fc.property(values, (value) => {
         const made = codec.encode(value as never)
         const decoded: unknown = codec.decode(typeof made === 'string' ? Buffer.from(made) : made)
-        expect(decoded).to.deep.equal(name === 'json' ? JSON.parse(JSON.stringify(value)) : value)
+        expect(decoded).to.deep.equal(value)
       })
-      fc.assert(property, { numRuns: 100, seed: seedOfRun() })
+      fc.assert(property, { numRuns: 100, seed: seedOfRun(), examples: name === 'json' ? [[-0]] : [] })
     })
   }
 
