@@ -26,7 +26,7 @@ describe('a migration', () => {
     target = await clusterAt('StreamBus', fixtures[1].broker.kafkaAddress)
   })
   after(async () => {
-    await Promise.all([source.close(), target.close()])
+    for (const cluster of [source, target]) cluster.close()
     await Promise.all(fixtures.map(({ broker }) => broker.close()))
   })
 
