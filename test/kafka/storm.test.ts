@@ -100,17 +100,19 @@ describe('a rebalance storm', () => {
   const untilListed = (count: number) =>
     untilWhileWriting(`${count} members`, async () => (await brokers.client.admin().listGroups())[0]?.members === count)
 
-  it(`keeps serving others while ${memberCount} joins wait`, async () => {
+  async function joinBehindSlowMember(): Promise<void> {
     const slow = await connected()
     await slow.join()
     while (members.size < memberCount) start(await connected())
     await untilListed(memberCount + 1)
     start(slow)
     await untilShared()
-  })
+  }
 
-  // Continues with the members of the case above, so run the whole file.
+  it(`keeps serving others while ${memberCount} joins wait`, joinBehindSlowMember)
+
   it('settles after members have come, left and crashed, and drops none of the others (long)', async () => {
+    if (members.size === 0) await joinBehindSlowMember()
     for (const member of [...members].slice(0, 200)) {
       members.delete(member)
       member.client.close()
