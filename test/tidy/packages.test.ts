@@ -60,6 +60,13 @@ describe('package.json', () => {
     expect(needed).to.deep.equal([])
   })
 
+  it("has in the bundler's manifest all that is bundled: the image's build installs nothing else", async () => {
+    const { bundledPackages } = (await import(`${root}/tools/bundled-packages.mjs`)) as { bundledPackages: string[] }
+    for (const name of bundledPackages.filter((one) => one in manifest.dependencies)) {
+      expect(bundler.dependencies[name], name).to.equal(manifest.dependencies[name])
+    }
+  })
+
   it('names the Node.js versions that the commands accept', async () => {
     const tool = (await import(`${root}/bin/node-version.js`)) as NodeVersion
     expect(tool.suitableVersions).to.equal(manifest.engines.node)
