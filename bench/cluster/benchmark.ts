@@ -35,7 +35,7 @@ const options = {
 } as const
 type Options = OptionValues<typeof options>
 
-const subjects = { streambus: 'StreamBus', kafka: kafkaNames.kafka, nats: `NATS ${natsVersion}` }
+const subjects = { streambus: 'StreamBus on ws', kafka: kafkaNames.kafka, nats: `NATS ${natsVersion}` }
 const all = Object.keys(subjects)
 
 export const benchmark = defineBenchmark({
@@ -101,7 +101,7 @@ function rateRows(given: Options): Row<Stage>[] {
       aims: [{ figure: 'recordsPerSecond', atLeast: 4, over: { subject: 'kafka' } }],
       shares: writeShares(100, 3),
       sideSubjects: ['nats'],
-      measure: async (stage, { subject }) => ({ recordsPerSecond: await stage.clusterOf(subject).flatOut(times) }),
+      measure: (stage, { subject }) => stage.clusterOf(subject).flatOut(times),
     },
     ...[10_000, 50_000].map(
       (rate): Row<Stage> => ({

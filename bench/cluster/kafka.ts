@@ -7,6 +7,7 @@ import { join } from 'node:path'
 import { clusterId, collector, fetchJars, Kafka, probe, storageTool } from '../single/kafka.js'
 import { runTool } from '../support/processes.js'
 import { ServerProcess } from '../support/server-process.js'
+import { compilerMeter } from '../support/warm-jvms.js'
 import type { Figures, Places } from '../runner/benchmark.js'
 import {
   type ClusterSubject,
@@ -52,21 +53,28 @@ export class KafkaCluster implements ClusterSubject {
     return ServerProcess.start('java', args, ports[id]!, probe, { cwd: folder })
   }
 
-  async flatOut({ seconds, warmUpSeconds }: Times): Promise<number> {
+  flatOut({ seconds, warmUpSeconds }: Times): Promise<Figures> {
     const uncounted = Math.ceil(this.lastRate * warmUpSeconds)
     const records = uncounted + Math.ceil(this.lastRate * seconds)
-    this.lastRate = await this.inTopic(1, (topic) =>
-      this.driver!.produceInto(topic, 100, 262_144, 5, records, uncounted),
-    )
-    return this.lastRate
+    return this.withCompilers(async (topic) => {
+      this.lastRate = await this.driver!.produceInto(topic, 100, 262_144, 5, records, uncounted)
+      return { recordsPerSecond: this.lastRate }
+    })
   }
 
   atRate(rate: number, { seconds, warmUpSeconds }: Times): Promise<Figures> {
-    return this.inTopic(1, async (topic) => {
+    return this.withCompilers(async (topic) => {
       const load = { topic, rate, partitions: 1, recordBytes: 100, seconds, warmUpSeconds }
       const answer = await this.driver!.command('rate', load)
       if (answer.failed !== 0) throw new Error(`${answer.failed} records failed`)
       return latencyFigures(answer.latency!, answer.records! / answer.seconds!)
+    })
+  }
+
+  private withCompilers(measure: (topic: string) => Promise<Figures>): Promise<Figures> {
+    return this.inTopic(1, async (topic) => {
+      const percentSince = compilerMeter([...this.driver!.pids, ...this.nodes.map(({ pid }) => pid)])
+      return { ...(await measure(topic)), compilingPercent: percentSince() }
     })
   }
 

@@ -71,13 +71,13 @@ export class NatsCluster implements ClusterSubject {
     return nodeIds.map((id) => `nats://127.0.0.1:${this.ports[index + id]}`).join()
   }
 
-  async flatOut({ seconds }: Times): Promise<number> {
+  async flatOut({ seconds }: Times): Promise<Figures> {
     const messages = Math.ceil((this.lastRate * seconds) / batchMessages) * batchMessages
     const stream = ['--create', '--replicas=3', '--maxbytes=4GB']
     const load = ['--size=100', `--msgs=${messages}`, `--batch=${batchMessages}`, '--no-progress']
     this.lastRate = rateIn(await this.tool(['bench', 'js', 'pub', 'fast', 's1', ...stream, ...load]))
     await this.tool(['stream', 'rm', '-f', 'benchstream'])
-    return this.lastRate
+    return { recordsPerSecond: this.lastRate }
   }
 
   async atRate(rate: number, { seconds, warmUpSeconds }: Times): Promise<Figures> {

@@ -43,12 +43,15 @@ export class StreamBusCluster implements ClusterSubject {
   async start(): Promise<void> {
     const program = [join(this.places.root, 'bin/streambus.js')]
     const folder = join(this.places.folder, 'streambus')
-    this.cluster = await LocalCluster.start({ program, folder, config: { chaos: this.canBeCutOff } })
+    // Brokers on machines of their own use this front end.
+    const config = { chaos: this.canBeCutOff, frontEnd: 'ws' }
+    this.cluster = await LocalCluster.start({ program, folder, config })
     this.client = await connect({ servers: this.cluster.servers })
   }
 
-  async flatOut(times: Times): Promise<number> {
-    return (await this.produce({ ...times, warmUpSeconds: clientWarmUp(times), lingerMs: 5 })).recordsPerSecond
+  async flatOut(times: Times): Promise<Figures> {
+    const { recordsPerSecond } = await this.produce({ ...times, warmUpSeconds: clientWarmUp(times), lingerMs: 5 })
+    return { recordsPerSecond }
   }
 
   async atRate(rate: number, times: Times): Promise<Figures> {

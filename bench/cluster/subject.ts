@@ -16,8 +16,8 @@ export interface Times {
 
 export interface ClusterSubject {
   start(): Promise<void>
-  /** Records a second, to one partition. */
-  flatOut(times: Times): Promise<number>
+  /** Writes to one partition. */
+  flatOut(times: Times): Promise<Figures>
   atRate(rate: number, times: Times): Promise<Figures>
   /** Milliseconds without an acknowledgement after a leader's fault. The node is back when it resolves. */
   failover(fault: Fault, partitions: number): Promise<number>

@@ -14,7 +14,7 @@ const titles: Readonly<Record<string, Figure>> = {
   clientSecondsPerMillion: detail('client CPU, s per million'),
   mainSecondsPerMillion: { title: 'main, s per million' },
   shardSecondsPerMillion: { title: 'the shard, s per million' },
-  otherSecondsPerMillion: { title: 'other threads, s per million' },
+  otherSecondsPerMillion: detail('other threads, s per million'),
   shardsPerMain: { title: 'shards that keep main busy', isHigherBetter: true },
   socketSecondsPerMillion: { title: 'the socket thread, s per million' },
   shardsPerSocketThread: { title: 'shards that keep a socket thread busy', isHigherBetter: true },

@@ -11,7 +11,7 @@ import { createInterface } from 'node:readline'
 import type { LatencyResult, RunResult } from '#src/tools/bench/run-result.js'
 import { freePort } from '#src/tools/bench/free-port.js'
 import { cpuSecondsOf, end, isRunning, runTool, Said, start } from '../support/processes.js'
-import { warmJvms, warmLimitOption } from '../support/warm-jvms.js'
+import { compilerMeter, warmJvms, warmLimitOption } from '../support/warm-jvms.js'
 import type { ProduceLoad } from './rows.js'
 import { type Probe, ServerProcess } from '../support/server-process.js'
 import { type Driven, ServerSubject } from './server-subject.js'
@@ -369,8 +369,10 @@ export class KafkaSubject extends ServerSubject {
     })
   }
 
-  private driven(request: Request, drive: () => Promise<Driven>): Promise<RunResult> {
-    return this.metered(request, drive, () => this.kafka.driverCpuSeconds())
+  private async driven(request: Request, drive: () => Promise<Driven>): Promise<RunResult> {
+    const percentSince = compilerMeter(this.kafka.pids)
+    const result = await this.metered(request, drive, () => this.kafka.driverCpuSeconds())
+    return { ...result, figures: { ...result.figures, compilingPercent: percentSince() } }
   }
 
   stop(): Promise<void> {

@@ -197,7 +197,6 @@ const consumeRows: readonly Row[] = [
     name: 'consume 100 B, by batch',
     load: { kind: 'consume', isDecoded: false },
     subjects: [...both, 'kafka'],
-    sideSubjects: ['streambus-ws'],
     figures: throughput,
     aims: [{ figure: 'recordsPerSecond', atLeast: 1, over: { subject: 'kafka' } }],
   },
@@ -266,7 +265,6 @@ function rateRow({ id, name, rate, recordBytes, bounds, peers }: Rate, partition
     name: partitions === 1 ? name : `${name}, ${partitions} partitions`,
     load: { ...large, recordBytes, partitions, lingerMs: 0, rate },
     subjects: partitions === 1 ? [...both, ...peers] : both,
-    sideSubjects: ['streambus-ws'],
     figures: latency,
     shares: latencyShares(rawJournalRow(id)),
     // A percentile of a thousandth needs as many requests; there are a thousand a second.

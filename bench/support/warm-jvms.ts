@@ -14,7 +14,7 @@ export interface WarmUpRun {
 
 export const warmLimitOption = { default: 60, about: "the most seconds of load that warm Kafka's JVMs up" } as const
 
-const maxCompilingPercent = 10
+export const maxCompilingPercent = 10
 const maxGain = 1.1
 
 export function isWarm(runs: readonly WarmUpRun[]): boolean {
@@ -40,10 +40,16 @@ export async function warmJvms(
 }
 
 export async function watchCompilers(pids: readonly number[], load: () => Promise<number>): Promise<WarmUpRun> {
+  const percentSince = compilerMeter(pids)
+  const rate = await load()
+  return { rate, compilingPercent: percentSince() }
+}
+
+/** The result tells how busy the JVMs' compilers have been since this call, in percent of one core. */
+export function compilerMeter(pids: readonly number[]): () => number {
   const usedMs = (): number => pids.reduce((sum, pid) => sum + compilerCpuMs(pid), 0)
   const [startMs, before] = [performance.now(), usedMs()]
-  const rate = await load()
-  return { rate, compilingPercent: (100 * Math.max(0, usedMs() - before)) / (performance.now() - startMs) }
+  return () => (100 * Math.max(0, usedMs() - before)) / (performance.now() - startMs)
 }
 
 function compilerCpuMs(pid: number): number {
