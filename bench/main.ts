@@ -30,8 +30,8 @@ const commands = new Map<string, Command>([
     'short',
     ['a few rows of single, without peers', (args) => runBenchmark('single', [...shortArgs.split(' '), ...args])],
   ],
-  ['all', ['measures all that docs/performance.md shows, and writes the pages', runAll]],
-  ['pages', ['writes the tables of docs/performance.md and README.md from bench/results', runPages]],
+  ['all', ['measures every figure of the manual, and writes the pages', runAll]],
+  ['pages', ['writes the tables of the manual and the README from bench/results', runPages]],
 ])
 
 /** The options are those of `streambus bench slo`. */

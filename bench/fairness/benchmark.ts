@@ -10,6 +10,7 @@ import { floods } from './floods.js'
 import { type ByProbe, measureProbes, probeNames, usualOf } from './quiet-client.js'
 import { during, rampUpMs, rateOf } from './run-flood.js'
 import { electionsOf, type Layout, type Stage, startStage } from './stage.js'
+import { sharedFloods, summaryOf } from './summary.js'
 import { guideQuota } from './teams.js'
 
 const subjects = ['streambus']
@@ -48,10 +49,11 @@ export const benchmark = defineBenchmark({
         stop: (stage) => Promise.all([...new Set([stage.cluster, flooded.cluster])].map(async (one) => one?.close())),
       })
     }
-    const shares = teams || apart ? [] : ['bulk', 'json', 'kafka', 'grpc'].map((id) => shareRow(id, seconds))
+    const shares = teams || apart ? [] : sharedFloods.map((id) => shareRow(id, seconds))
     return {
       subjects: { streambus: 'StreamBus' },
       parts: cluster ? [partOf('cluster', shares)] : [partOf('plain', shares), partOf('tls', [])],
+      summary: summaryOf,
     }
   },
 })

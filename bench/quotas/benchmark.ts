@@ -5,7 +5,8 @@
 import { type Client, connect } from '#src/client/index.js'
 import { sendChanges } from '#src/client/row-requests.js'
 import { freePort } from '#src/tools/bench/free-port.js'
-import { defineBenchmark, definePart, type Places, type Row } from '../runner/benchmark.js'
+import { runsOf, spreadText, table, valuesOf } from '../report/tables.js'
+import { defineBenchmark, definePart, type Places, type Row, type Sample } from '../runner/benchmark.js'
 import { startBrokerOf } from '../single/streambus.js'
 import { followedBy } from '../support/followed-by.js'
 import { type Load, loads, prepare, type Run, value } from './loads.js'
@@ -55,9 +56,17 @@ export const benchmark = defineBenchmark({
     const rows = Object.entries(loads).map(([name, load]) => rowOf(name.toLowerCase(), name, [load]))
     rows.push(rowOf('both', 'WebSocket and Kafka together', [loads.WebSocket, loads.Kafka]))
     const part = definePart({ rows, start: (places) => start(places, seconds), stop: ({ admin }) => admin.close() })
-    return { subjects: { streambus: 'quota of 2 MB/s' }, parts: [part] }
+    return { subjects: { streambus: 'quota of 2 MB/s' }, parts: [part], summary: (all) => summaryOf(rows, all) }
   },
 })
+
+/** The manual has one line for each protocol. */
+function summaryOf(rows: readonly Row<Stage>[], samples: readonly Sample[]): string {
+  const cellsOf = (id: string): string[] =>
+    kinds.map((kind) => spreadText(valuesOf(runsOf(samples, id, 'streambus'), kind)))
+  const lines = rows.map(({ id, title }) => [title, ...cellsOf(id)])
+  return table(['Share of the quota', 'Written', 'Read'], lines)
+}
 
 async function start({ root, folder }: Places, seconds: number): Promise<Stage> {
   const [kafkaPort, grpcPort] = [await freePort(), await freePort()]

@@ -29,13 +29,13 @@ export function judge(rows: readonly Row[], results: Results): Judgement[] {
   )
 }
 
-export function aimsTable(rows: readonly Row[], results: Results, label: 'id' | 'title' = 'id'): string {
-  const lines = judge(rows, results).map((one) => [one.row[label], one.wanted, spreadText(one.values), one.verdict])
+export function aimsTable(rows: readonly Row[], results: Results): string {
+  const lines = judge(rows, results).map((one) => [one.row.id, one.wanted, spreadText(one.values), one.verdict])
   return lines.length === 0 ? '' : table(['Row', 'Aim', 'Measured', ''], lines)
 }
 
 /** A ratio is taken within each round, because the machine's speed changes from one round to the next. */
-function valuesFor({ figure, over, pool }: Aim, runs: readonly Sample[], samples: readonly Sample[]): number[] {
+export function valuesFor({ figure, over, pool }: Aim, runs: readonly Sample[], samples: readonly Sample[]): number[] {
   const counted = runs.filter(({ figures }) => figures?.[figure] !== undefined)
   const sum = (name: string): number => valuesOf(counted, name).reduce((total, value) => total + value, 0)
   if (pool === 'per-minute') return counted.length === 0 ? [] : [(sum(figure) / sum('seconds')) * 60]

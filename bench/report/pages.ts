@@ -1,72 +1,66 @@
 /**
  * Writes the saved results into the pages, between markers. Everything else in a page is written by hand.
- * Runs on: main, and tests. Touches: docs/performance.md, README.md.
+ * Runs on: main, and tests. Touches: README.md, and the pages of the manual that have figures.
  */
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { median } from '#src/tools/bench/statistics.js'
 import { rowsOf } from '../runner/benchmark.js'
 import { catalog, planOf } from '../runner/catalog.js'
 import { type Results, root, savedResults } from '../runner/results.js'
-import { aimsTable, judge } from './aims.js'
-import { captionOf, figuresTable, numberText, runsOf, table, valuesOf } from './tables.js'
+import { headlines, type ResultsOf } from './headlines.js'
+import { figuresTable } from './tables.js'
 
-export const pagePaths = ['docs/performance.md', 'README.md']
-
-type ResultsOf = (name: string) => Results | undefined
+export const pagePaths = [
+  'README.md',
+  'docs/performance.md',
+  'docs/internals/archive.md',
+  ...['kubernetes', 'quotas', 'tracing'].map((page) => `docs/operating/${page}.md`),
+  ...['compaction', 'connect', 'filters', 'flow', 'grpc', 'keys', 'schemas', 'streams'].map(
+    (page) => `docs/using/${page}.md`,
+  ),
+]
 
 const markedPart = /(<!-- measured: (\w+) -->\n)[^]*?(<!-- end of measured -->)/g
 
-/** Returns the page with its marked parts rewritten. A marker names a benchmark, or `readme`. */
+/**
+ * Returns the page with its marked parts rewritten. A marker names a benchmark, `readme`, or `machine`. A page without
+ * the last names the machine below each table.
+ */
 export async function rendered(page: string, resultsOf: ResultsOf = savedResults): Promise<string> {
+  const names = [...page.matchAll(markedPart)].map(([, , name]) => name!)
   const parts = new Map<string, string>()
-  for (const [, , name = ''] of page.matchAll(markedPart)) {
+  for (const name of names) {
     if (name === 'readme') parts.set(name, headlines(resultsOf))
-    else if (Object.hasOwn(catalog, name)) parts.set(name, await sectionOf(name, resultsOf(name)))
-    else throw new Error(`a marker names ${name}; use readme, ${Object.keys(catalog).join(', ')}`)
+    else if (name === 'machine') parts.set(name, sourcesOf(names.flatMap((one) => resultsOf(one) ?? [])))
+    else if (Object.hasOwn(catalog, name)) parts.set(name, await sectionOf(name, resultsOf(name), names))
+    else throw new Error(`a marker names ${name}; use readme, machine, ${Object.keys(catalog).join(', ')}`)
   }
   return page.replace(markedPart, (_, start: string, name: string, end: string) => `${start}${parts.get(name)}\n${end}`)
 }
 
 export async function writePages(): Promise<void> {
   for (const path of pagePaths) writeFileSync(join(root, path), await rendered(readFileSync(join(root, path), 'utf8')))
-  console.error(`wrote ${pagePaths.join(' and ')} from bench/results`)
+  console.error(`wrote the figures of ${pagePaths.length} pages from bench/results`)
 }
 
-async function sectionOf(name: string, results: Results | undefined): Promise<string> {
+function sourcesOf(all: readonly Results[]): string {
+  return [...new Set(all.map(({ release, machine }) => `StreamBus ${release} on ${machine}.`))].join(' ')
+}
+
+async function sectionOf(name: string, results: Results | undefined, markers: readonly string[]): Promise<string> {
   if (results === undefined) return `This release was not measured. Run \`npm run bench -- ${name}\`.`
-  const rows = rowsOf((await planOf(results.command)).plan)
-  const verdicts = judge(rows, results).map(({ verdict }) => verdict)
-  const met = verdicts.filter((verdict) => verdict === 'met').length
-  const aims = verdicts.length === 0 ? '' : ` Aims met: ${met} of ${verdicts.length}.`
-  // The machine's limits appear as shares below the other rows.
-  const shown = rows.filter(({ subjects }) => !subjects.includes('machine'))
-  const tables = [figuresTable(shown, results, ({ isDetail }) => !isDetail), aimsTable(rows, results, 'title')]
+  const { plan } = await planOf(results.command)
+  // Of the machine's limits, a row shows the first as a share.
+  const rows = rowsOf(plan)
+    .filter(({ subjects }) => !subjects.includes('machine'))
+    .map((row) => ({ ...row, shares: row.shares?.slice(0, 1) ?? [] }))
+  const figures = plan.summary?.(results.samples) ?? figuresTable(rows, results, ({ isDetail }) => !isDetail)
+  const source = markers.includes('machine') ? '' : `, as median (lowest to highest). ${sourcesOf([results])}`
   const early = results.isUnfinished ? ' **The run ended early.**' : ''
-  return `${captionOf(results)}${aims}${early}\n\n${tables.join('\n\n').trimEnd()}`
+  return `${figures}\n\nFrom \`${commandOf(results.command)}\`${source || '.'}${early}`
 }
 
-const headlineSubjects = ['streambus', 'kafka', 'kafka-synced', 'nats', 'nats-synced']
-const headlineRows = [
-  ['One broker: records/s', 'single', 'produce-100', 'recordsPerSecond'],
-  ['... with records of 1 KB', 'single', 'produce-1k', 'recordsPerSecond'],
-  ['... P99 at 10,000 records/s, ms', 'single', 'rate-10k-p1', 'p99Ms'],
-  ['... peak memory, MiB', 'single', 'memory', 'largestResidentMiB'],
-  ['Three copies: records/s', 'cluster', 'flat-out', 'recordsPerSecond'],
-  ['... P99 at 10,000 records/s, ms', 'cluster', 'rate-10000', 'p99Ms'],
-] as const
-
-/** The README's table has medians only. */
-function headlines(resultsOf: ResultsOf): string {
-  const all = ['single', 'cluster'].flatMap((name) => resultsOf(name) ?? [])
-  if (all.length === 0) return 'This release was not measured. Run `npm run bench -- all`.'
-  const ids = headlineSubjects.filter((id) => all[0]!.samples.some(({ subject }) => subject === id))
-  const lines = headlineRows.flatMap(([title, name, row, figure]) => {
-    const medians = ids.map((id) => median(valuesOf(runsOf(resultsOf(name)?.samples ?? [], row, id), figure)))
-    const cells = medians.map((value) => (value === undefined ? '-' : numberText(value)))
-    return cells.every((cell) => cell === '-') ? [] : [[title, ...cells]]
-  })
-  const sources = new Set(all.map(({ release, machine }) => `StreamBus ${release} on ${machine}`))
-  const head = ['100-byte records, one partition', ...ids.map((id) => all[0]!.subjects[id]!)]
-  return `\n${table(head, lines)}\n\nMedians from \`npm run bench -- all\`: ${[...sources].join('; ')}.\n`
+/** `kubernetes` has a script of its own, which starts a cluster around it. */
+function commandOf([name, ...args]: readonly string[]): string {
+  return [name === 'kubernetes' ? 'npm run bench:kubernetes --' : `npm run bench -- ${name}`, ...args].join(' ')
 }

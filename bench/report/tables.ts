@@ -6,6 +6,9 @@ import { median, spreadOf } from '#src/tools/bench/statistics.js'
 import { isRateKept } from '#src/tools/bench/verdicts.js'
 import type { Figure, Row, Sample, Share } from '../runner/benchmark.js'
 import type { Results } from '../runner/results.js'
+import { maxCompilingPercent } from '../support/warm-jvms.js'
+
+export const coldMark = '†'
 
 /** A measurement is good for three digits at most. */
 export function numberText(value: number): string {
@@ -43,13 +46,18 @@ export function rateIfNotKept(runs: readonly Sample[]): number | undefined {
   return isRateKept(Math.min(share, median(reached)! / median(wanted)!)) ? undefined : median(reached)
 }
 
+/** Whether the JVMs' compilers were busy in the median round. */
+export function isCold(runs: readonly Sample[]): boolean {
+  return (median(valuesOf(runs, 'compilingPercent')) ?? 0) > maxCompilingPercent
+}
+
 export function captionOf({ command, release, machine, startedAt }: Results): string {
   return `\`npm run bench -- ${command.join(' ')}\`: StreamBus ${release} on ${machine}, ${startedAt.slice(0, 10)}.`
 }
 
 /**
  * Has a line for each figure and each share, and a column for each subject. A peer's figure is bold if its median beats
- * ours. A cell with fewer rounds than the first row says so.
+ * ours. A cell with fewer rounds than the first row says so, and one of a cold JVM is marked.
  */
 export function figuresTable(
   rows: readonly Row[],
@@ -103,5 +111,6 @@ function cellOf(runs: readonly Sample[], name: string, figure: Figure, ours: num
   const isAhead = isPeer && ours !== undefined && (figure.isHigherBetter ? theirs > ours : theirs < ours)
   const reached = name === 'recordsPerSecond' ? undefined : rateIfNotKept(runs)
   const text = isAhead && reached === undefined ? `**${spreadText(values)}**` : spreadText(values)
-  return text + (reached === undefined ? '' : `, at ${numberText(reached)}/s`) + (note && `; ${note}`)
+  const mark = isCold(runs) ? ` ${coldMark}` : ''
+  return text + mark + (reached === undefined ? '' : `, at ${numberText(reached)}/s`) + (note && `; ${note}`)
 }

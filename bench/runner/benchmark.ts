@@ -25,7 +25,7 @@ export interface Figure {
   /** It includes the unit. */
   readonly title: string
   readonly isHigherBetter?: true
-  /** The terminal shows the figure, and the performance page leaves it out. */
+  /** The terminal shows the figure, and the manual leaves it out. */
   readonly isDetail?: true
 }
 
@@ -106,6 +106,8 @@ export interface Plan {
   readonly parts: readonly Part[]
   /** Replaces the usual table in the terminal. */
   report?(samples: readonly Sample[]): string
+  /** Replaces the usual table in the manual. */
+  summary?(samples: readonly Sample[]): string
 }
 
 export interface Benchmark<Table extends OptionTable = OptionTable> {

@@ -1,5 +1,5 @@
 /**
- * `npm run bench -- all`: measures what the performance page shows, most important first, and writes the pages.
+ * `npm run bench -- all`: measures what the manual shows, most important first, and writes the pages.
  * Runs on: main. Touches: a process for each benchmark, bench/results, the pages.
  */
 import { once } from 'node:events'
@@ -8,7 +8,7 @@ import { fileURLToPath } from 'node:url'
 import { abortOnSignals, endAll, start } from '../support/processes.js'
 import { writePages } from '../report/pages.js'
 import { count, namesIn, parseOptions, usageOf } from './options.js'
-import { savedPath } from './results.js'
+import { root, savedPath } from './results.js'
 import { interruptedExitCode } from './run-benchmark.js'
 
 const singleRows = [
@@ -18,16 +18,18 @@ const singleRows = [
 const kafkaRows = '100-default,1k-default,consume,kcat,kcat-consume,wide,consume-wide,raw-segment,loopback'
 const clusterRows = 'flat-out,rate-10000,raw-journal,loopback,raw-journal-10k,killed-100'
 
+const archiveRows = 'produce,first-backup,transactions,tiered-folder,tiered-s3,restore,standby,hold,memory'
+
 /** Each benchmark has its options, its rounds, and the minutes that they take on two cores. */
 export const releaseRuns: Readonly<Record<string, readonly [args: string, rounds: number, minutes: number]>> = {
-  single: [`--only ${singleRows} --seconds 1 --side-rounds 1`, 7, 15],
+  single: [`--only ${singleRows} --seconds 1 --side-rounds 3`, 7, 17],
   cluster: [
     `--only ${clusterRows} --seconds 2 --warm-rounds 1 --failovers 3 --peer-failovers 1 --side-rounds 3`,
     7,
     6.4,
   ],
-  kafka: [`--only ${kafkaRows} --seconds 1 --side-rounds 1`, 7, 6],
-  secure: ['--seconds 1', 7, 4.5],
+  kafka: [`--only ${kafkaRows} --seconds 1 --side-rounds 3`, 7, 6],
+  secure: ['--seconds 1', 5, 3.5],
   scaling: ['', 3, 0.7],
   groups: ['--only join,commits', 3, 2.6],
   transactions: ['--only commit-1,commit-50 --seconds 1', 3, 1.5],
@@ -36,14 +38,21 @@ export const releaseRuns: Readonly<Record<string, readonly [args: string, rounds
   compaction: ['--keys 1000000 --seconds 2', 3, 1],
   partitions: ['--counts 3000 --skip-empty', 3, 2],
   search: ['--only scan --records 2000000', 3, 0.5],
-  schemas: ['', 7, 2.5],
+  schemas: ['', 5, 2],
   flow: ['--only count', 3, 7],
   connect: ['--transactions 1000', 3, 5],
+  archive: [`--only ${archiveRows}`, 3, 4],
+  grpc: ['--only produce,read,go,rust,java,python', 3, 4],
+  tracing: ['', 3, 1.3],
+  fairness: ['--seconds 2', 3, 5],
+  access: ['', 3, 2],
+  quotas: ['--seconds 3', 3, 1.5],
+  kubernetes: ['', 3, 7],
 }
 
 const table = {
   only: { default: '', about: `some of ${Object.keys(releaseRuns).join(',')}` },
-  rounds: { ...count(0, "how often each row is measured; 0 is each benchmark's own 7 or 3"), mayBeZero: true },
+  rounds: { ...count(0, "how often each row is measured; 0 is each benchmark's own"), mayBeZero: true },
   minutes: { default: 0, about: "leave out the benchmarks that wouldn't end by then; 0 is no limit", mayBeZero: true },
 } as const
 
@@ -84,8 +93,12 @@ export async function runAll(args: readonly string[]): Promise<number> {
 /** Each benchmark gets its own process, so that its clients inherit no heap and no compiled code. */
 async function runInProcess(command: readonly string[]): Promise<boolean> {
   const program = fileURLToPath(new URL('../main.js', import.meta.url))
+  const [file, ...args] =
+    command[0] === 'kubernetes'
+      ? ['npm', 'run', 'bench:kubernetes', '--', ...command.slice(1)]
+      : [process.execPath, program, ...command]
   // In a group of its own, the child gets Ctrl-C once, from this process.
-  const child = start(process.execPath, [program, ...command], { stdio: 'inherit', detached: true })
+  const child = start(file!, args, { cwd: root, stdio: 'inherit', detached: true })
   const [code] = await once(child, 'exit')
   try {
     // Servers that a crash left behind would disturb the next benchmark.

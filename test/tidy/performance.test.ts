@@ -20,10 +20,14 @@ describe('what was measured', () => {
     }
   })
 
-  it('is of one release, and each file has its table', () => {
-    const releases = [...new Set(names.map((name) => savedResults(name)!.release))]
-    expect(releases, 'delete the older files in bench/results').to.have.length(1)
-    for (const name of names) expect(readText('docs/performance.md')).to.contain(`<!-- measured: ${name} -->`)
+  it('is of one release on one machine', () => {
+    const sources = new Set(names.map((name) => savedResults(name)!).map(({ release, machine }) => release + machine))
+    expect([...sources], 'npm run bench -- all measures them again').to.have.length(1)
+  })
+
+  it('stands once in the manual', () => {
+    const pages = pagePaths.map(readText).join()
+    for (const name of names) expect(pages.split(`<!-- measured: ${name} -->`), name).to.have.length(2)
   })
 
   it('names rows that there are', async () => {

@@ -3,6 +3,7 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
+import { probeNames } from '../../../../bench/fairness/quiet-client.js'
 import { judge } from '../../../../bench/report/aims.js'
 import { rendered } from '../../../../bench/report/pages.js'
 import { figuresTable, spreadText } from '../../../../bench/report/tables.js'
@@ -148,25 +149,62 @@ describe('the pages with results', () => {
 
   it('change between the markers only, and name command, release and machine', async () => {
     const made = await rendered(`before\n${marked('single', 'stale\n')}after\n`, saved)
-    expect(made).to.match(/^before\n<!-- measured: single -->\n[^]*\| 2 M \|\n<!-- end of measured -->\nafter\n$/)
-    expect(made).to.contain('`npm run bench -- single --rounds 3`: StreamBus 9.9.9 on a machine')
+    expect(made).to.match(/^before\n<!-- measured: single -->\n[^]*\| 2 M \|\n\n.*\n<!-- end of measured -->\nafter\n$/)
+    expect(made).to.match(/`npm run bench -- single --rounds 3`.* StreamBus 9.9.9 on a machine/)
     expect(made).not.to.contain('stale')
     expect(await rendered(made, saved)).to.equal(made)
   })
 
-  it('give a benchmark without results its command, and no table', async () => {
-    const line = 'This release was not measured. Run `npm run bench -- keys`.\n'
-    const made = await rendered(`${marked('keys')}between\n${marked('readme')}`, saved)
-    expect(made)
-      .to.contain(`${marked('keys', line)}between\n`)
-      .and.contain('| One broker: records/s | 2 M |')
+  it('name the machine once, where a page has a place for it', async () => {
+    const made = await rendered(marked('machine') + marked('single'), saved)
+    expect(made.split('a machine')).to.have.length(2)
+    expect(made).to.contain(marked('machine', 'StreamBus 9.9.9 on a machine.\n'))
   })
 
-  it('judge each aim, and say if the run ended early', async () => {
+  it('give a benchmark without results its command, and no table', async () => {
+    const line = 'This release was not measured. Run `npm run bench -- keys`.\n'
+    expect(await rendered(marked('keys'), saved)).to.equal(marked('keys', line))
+  })
+
+  it('have no aims, and say if the run ended early', async () => {
     const samples = [...rates('produce-100', 'streambus', 3e6), ...rates('produce-100', 'kafka', 1e6)]
     expect(await rendered(marked('single'), () => ({ ...resultsOf(samples), isUnfinished: true })))
-      .to.match(/\| produce 100 B, flat out \| records\/s: at least 3 x Kafka [\d.]+ \| 3 \| met \|/)
-      .and.contain('The run ended early.')
+      .to.contain('The run ended early.')
+      .and.not.match(/at least|\bmet\b|missed/)
+  })
+
+  const readme = (...samples: Sample[]) =>
+    rendered(marked('readme'), (name) => (name === 'single' ? resultsOf(samples) : undefined))
+  const thrice = (row: string, subject: string, figures: Figures) => rounds(row, subject, figures, figures, figures)
+
+  it('give the README medians on ws, of three rounds or more, and the lead within a round', async () => {
+    const made = await readme(
+      ...rates('produce-100', 'streambus', 900, 900, 900),
+      ...rates('produce-100', 'streambus-ws', 100, 300, 200),
+      ...rates('produce-100', 'kafka', 200, 100, 50),
+      ...rates('produce-100', 'nats', 7, 7),
+    )
+    expect(made).to.contain('records/s | 200 | 100 | - | - | - |').and.contain("3 (0.5 to 4) times Kafka's rate")
+    expect(made).not.to.contain('†')
+  })
+
+  it("say in the README where Kafka wasn't warm, and hide a latency whose rate wasn't kept", async () => {
+    const made = await readme(
+      ...thrice('rate-10k-p1', 'kafka', { p99Ms: 4, compilingPercent: 30 }),
+      ...thrice('rate-10k-p1', 'kafka-synced', { p99Ms: 9, compilingPercent: 3 }),
+      ...thrice('rate-10k-p1', 'nats-synced', { p99Ms: 3880, wantedRate: 10_000, recordsPerSecond: 4320 }),
+    )
+    expect(made).to.contain('| - | 4 † | 9 | - | reached only 4,320/s |').and.contain('still compiling')
+  })
+
+  it('shorten the floods to the middle one and the worst, by their slowest kind of request', async () => {
+    const [first, second] = probeNames
+    const flood = (id: string, p99Ms: number) => thrice(id, 'streambus', { [first]: 1, [second]: p99Ms, usualMs: 8 })
+    const samples = [...flood('bulk', 70), ...flood('huge', 400), ...flood('json', 30)]
+    expect(await rendered(marked('fairness'), () => ({ ...resultsOf(samples), command: ['fairness'] })))
+      .to.contain('| no flood | the slowest P99, ms | 8 |')
+      .and.contain('| the middle one of 3 floods | the slowest P99, ms | 70 (70 to 70) |')
+      .and.contain('| the worst: batches of 15 MiB | the slowest P99, ms | 400 (400 to 400) |')
   })
 
   it('refuse a marker that names no benchmark', async () => {
