@@ -17,7 +17,7 @@ const rows = [
   ['One broker: produce, records/s', 'single', 'produce-100', rate],
   ['... with records of 1 KB', 'single', 'produce-1k', rate],
   ["... with Kafka's producer at its defaults", 'kafka', '100-default', rate],
-  ['Consume, records/s', 'single', 'consume-100', rate],
+  ['Consume, records/s', 'single', 'consume-100-decoded', rate],
   ["... with Kafka's consumer", 'kafka', 'consume', rate],
   ['P99 at 10,000 records/s, ms', 'single', 'rate-10k-p1', 'p99Ms'],
   ['Peak memory, MiB', 'single', 'memory', 'largestResidentMiB'],

@@ -195,10 +195,13 @@ public class KafkaDriver {
     return new KafkaConsumer<>(settings, new ByteArrayDeserializer(), new ByteArrayDeserializer());
   }
 
-  /** The settings are those of Kafka's consumer tool, but for more records a poll. From the start again at the end. */
+  /**
+   * The settings are those of Kafka's consumer tool, but for more records a poll. From the start again at the end. The
+   * consumer has sent a fetch at the end by then, and would stand still for as long as the broker holds it.
+   */
   static String consume(Map<String, String> given) throws Exception {
     var settings = Map.of("check.crcs", "false", "receive.buffer.bytes", "2097152", "max.partition.fetch.bytes", "1048576",
-      "max.poll.records", "5000");
+      "max.poll.records", "5000", "fetch.max.wait.ms", "0");
     List<TopicPartition> partitions = List.of(new TopicPartition(given.get("topic"), 0));
     long warmNs = (long) (Double.parseDouble(given.get("warmUpSeconds")) * 1e9);
     long measuredNs = (long) (Double.parseDouble(given.get("seconds")) * 1e9);
@@ -467,6 +470,7 @@ public class KafkaDriver {
   // ---- answers
 
   static String percentiles(long[] latencies) {
+    if (latencies.length == 0) throw new IllegalStateException("one request outlasted the whole run; measure again");
     Arrays.sort(latencies);
     double sum = 0;
     for (long one : latencies) sum += one;

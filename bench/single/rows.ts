@@ -204,9 +204,9 @@ const consumeRows: readonly Row[] = [
     id: 'consume-100-decoded',
     name: 'consume 100 B, every record decoded',
     load: { kind: 'consume', isDecoded: true },
-    subjects: both,
+    subjects: [...both, 'kafka'],
     figures: throughput,
-    aims: [{ figure: 'recordsPerSecond', atLeast: 0.5, over: { row: 'consume-100', subject: 'kafka' } }],
+    aims: [{ figure: 'recordsPerSecond', atLeast: 0.5, over: { subject: 'kafka' } }],
   },
 ]
 
