@@ -22,7 +22,7 @@ const archiveRows = 'produce,first-backup,transactions,tiered-folder,tiered-s3,r
 
 /** Each benchmark has its options, its rounds, and the minutes that they take on two cores. */
 export const releaseRuns: Readonly<Record<string, readonly [args: string, rounds: number, minutes: number]>> = {
-  single: [`--only ${singleRows} --seconds 1 --side-rounds 3`, 7, 17],
+  single: [`--only ${singleRows} --seconds 1 --side-rounds 3`, 7, 15],
   cluster: [
     `--only ${clusterRows} --seconds 2 --warm-rounds 1 --failovers 3 --peer-failovers 1 --side-rounds 3`,
     7,
@@ -39,15 +39,15 @@ export const releaseRuns: Readonly<Record<string, readonly [args: string, rounds
   partitions: ['--counts 3000 --skip-empty', 3, 2],
   search: ['--only scan --records 2000000', 3, 0.5],
   schemas: ['', 5, 2],
-  flow: ['--only count', 3, 7],
-  connect: ['--transactions 1000', 3, 5],
-  archive: [`--only ${archiveRows}`, 3, 4],
-  grpc: ['--only produce,read,go,rust,java,python', 3, 4],
+  flow: ['--only count', 3, 3],
+  connect: ['--transactions 1000', 3, 3],
+  archive: [`--only ${archiveRows}`, 3, 7],
+  grpc: ['--only produce,read,go,rust,java,python', 3, 7],
   tracing: ['', 3, 1.3],
   fairness: ['--seconds 2', 3, 5],
   access: ['', 3, 2],
-  quotas: ['--seconds 3', 3, 1.5],
-  kubernetes: ['', 3, 7],
+  quotas: ['--seconds 3', 3, 2],
+  kubernetes: ['', 3, 8],
 }
 
 const table = {
