@@ -27,7 +27,10 @@ async function test(allArgs) {
     console.log('There are no tests in test/compat yet.')
     return
   }
-  if (specs.length === 0) return fail(`no test found in ${paths.join(', ') || 'test/'}`)
+  const { mistakeIn } = await import('../build/tools/tests/arguments.js')
+  const mistake = mistakeIn(paths, mochaArgs, (path) => findTests([path]).length > 0)
+  if (mistake !== undefined) return fail(mistake)
+  if (specs.length === 0) return fail('no test found in test/')
   const results = await runInLanes({ specs, args: mochaArgs })
   if (results.passed + results.failed + results.skipped === 0) return fail(`no test matches ${mochaArgs.join(' ')}`)
   if (allArgs.includes('--save-times')) await runner.saveTimes(results)

@@ -30,6 +30,7 @@ const options = {
   'list-jobs': { type: 'boolean' },
   help: { type: 'boolean' },
 } as const
+const optionNames = Object.keys(options).map((name) => `--${name}`)
 
 function requireKnown(kind: string, name: string, known: readonly string[]): void {
   if (!known.includes(name)) throw new Error(`there is no ${kind} "${name}"; use ${known.join(', ')}`)
@@ -44,6 +45,9 @@ function selectNamed(names: readonly string[]): Verdict[] {
 }
 
 async function main(): Promise<void> {
+  for (const token of parseArgs({ options, strict: false, tokens: true }).tokens) {
+    if (token.kind === 'option') requireKnown('option', token.rawName, optionNames)
+  }
   const { values, positionals } = parseArgs({ options, allowPositionals: true })
   if (values.help) return console.log(usage)
   if (values.job !== undefined) requireKnown('job', values.job, jobNames)

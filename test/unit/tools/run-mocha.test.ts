@@ -3,6 +3,7 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
+import { mistakeIn } from '../../../tools/tests/arguments.js'
 import { root } from '../../tidy/source-tree.js'
 
 interface Failure {
@@ -64,5 +65,21 @@ describe('the note on what was left out', () => {
       '  test/kafka  npm run test:kafka',
       '  test/new    npm test -- test/new',
     ])
+  })
+})
+
+describe('the command line of npm test', () => {
+  const hasTests = (path: string) => path.endsWith('journal')
+
+  it('refuses a path without tests, also beside one that has some', () => {
+    expect(mistakeIn(['test/unit/journal', 'test/unit/jornal'], [], hasTests)).to.equal(
+      'no test found in test/unit/jornal',
+    )
+  })
+
+  it("refuses an option that mocha doesn't have, which mocha would ignore", () => {
+    expect(mistakeIn([], ['--grpe', 'block'], hasTests)).to.contain('there is no option --grpe')
+    const known = ['--fgrep', '--saved', '--invert', '-b', '--timeout=5', '--no-diff', '-g', '-1']
+    expect(mistakeIn(['test/unit/journal'], known, hasTests)).to.equal(undefined)
   })
 })
