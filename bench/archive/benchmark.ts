@@ -136,7 +136,7 @@ function standbyRow({ store, seconds }: Sizes): Row<Places> {
     subjects: ['streambus'],
     figures: {
       lagP50: { title: 'lag, P50, intervals', isDetail: true },
-      lagP99: { title: 'lag, P99, intervals' },
+      lagP99: { title: 'lag, P99, in intervals between points' },
       pauseMs: { title: 'pause of a switch, ms' },
     },
     aims: [

@@ -77,7 +77,7 @@ export const benchmark = defineBenchmark({
 function cpuRow(id: string, atMost: number, records: number, costOf: typeof produceCost): Row<Stage> {
   return {
     id,
-    title: `${id} keyed ${recordBytes} B, Go beside Node.js`,
+    title: `${id} keyed ${recordBytes} B, with the Go SDK and the JavaScript client`,
     subjects: ['streambus', 'streambus-own'],
     figures: titled(['brokerSecondsPerMillion']),
     aims: [overOwn('brokerSecondsPerMillion', atMost)],

@@ -12,11 +12,13 @@ export type ResultsOf = (name: string) => Results | undefined
 
 const minRounds = 3
 const peers = ['kafka', 'kafka-synced', 'nats', 'nats-synced']
+const ratioTitle = 'StreamBus ÷ Kafka'
 const rate = 'recordsPerSecond'
 const rows = [
-  ['One broker: produce, records/s', 'single', 'produce-100', rate],
-  ['... with records of 1 KB', 'single', 'produce-1k', rate],
+  ['One broker: produce in large batches, records/s', 'single', 'produce-100', rate],
   ["... with Kafka's producer at its defaults", 'kafka', '100-default', rate],
+  ['Records of 1 KB in large batches, records/s', 'single', 'produce-1k', rate],
+  ["... with Kafka's producer at its defaults", 'kafka', '1k-default', rate],
   ['Consume, records/s', 'single', 'consume-100-decoded', rate],
   ["... with Kafka's consumer", 'kafka', 'consume', rate],
   ['P99 at 10,000 records/s, ms', 'single', 'rate-10k-p1', 'p99Ms'],
@@ -34,13 +36,15 @@ export function headlines(resultsOf: ResultsOf): string {
   const lines = rows.flatMap(([title, name, row, figure]) => {
     const samples = resultsOf(name)?.samples ?? []
     const cells = [ownSubjectIn(name), ...peers].map((id) => cellOf(runsOf(samples, row, id), figure))
-    return cells.every((cell) => cell === '-') ? [] : [[title, ...cells]]
+    const ratio = ratioOf(runsOf(samples, row, ownSubjectIn(name)), figure, samples)
+    return cells.every((cell) => cell === '-') ? [] : [[title, ...cells, ratio]]
   })
-  const head = ['100-byte records, one partition', 'StreamBus', ...peers.map((id) => single.subjects[id]!)]
+  const head = ['100-byte records, one partition', 'StreamBus', ...peers.map((id) => single.subjects[id]!), ratioTitle]
   const source = `StreamBus ${single.release} on ${single.machine}`
   const notes = [
     `Medians of ${minRounds} rounds or more from \`npm run bench -- all\`: ${source}.`,
-    leadOf(single.samples),
+    'The last column divides within each round, and adds the lowest and the highest result.',
+    'A range that includes 1 is no clear win or loss.',
     lines.flat().some((cell) => cell.endsWith(coldMark))
       ? `${coldMark} Kafka's JVMs were still compiling, which flatters StreamBus.`
       : '',
@@ -57,10 +61,8 @@ function cellOf(runs: readonly Sample[], figure: string): string {
   return numberText(median(values)!) + (isCold(runs) ? ` ${coldMark}` : '')
 }
 
-/** Medians hide how much the rounds differ, so the first row also gets its ratio within each round. */
-function leadOf(samples: readonly Sample[]): string {
-  const [, name, row, figure] = rows[0]
-  const ratios = valuesFor({ figure, over: { subject: 'kafka' } }, runsOf(samples, row, ownSubjectIn(name)), samples)
-  if (ratios.length < minRounds) return ''
-  return `The rounds vary: in the first row, StreamBus has ${spreadText(ratios)} times Kafka's rate within a round.`
+/** Two medians can come from different rounds, and then show a lead that most rounds didn't have. */
+function ratioOf(own: readonly Sample[], figure: string, samples: readonly Sample[]): string {
+  const ratios = valuesFor({ figure, over: { subject: 'kafka' } }, own, samples)
+  return ratios.length < minRounds ? '-' : spreadText(ratios.map((ratio) => Number(ratio.toPrecision(2))))
 }

@@ -22,7 +22,7 @@ export const interruptedExitCode = 130
 export async function runBenchmark(name: string, args: readonly string[]): Promise<number> {
   if (args.includes('--help')) return printHelp(name)
   const { options, plan } = await planOf([name, ...args])
-  if (options.saved) return printSaved(name)
+  if (options.saved) return printSaved(name, args)
   const subjects = namesIn('subjects', options.subjects, Object.keys(plan.subjects))
   const rows = chosenRows(plan, options.only, subjects)
   mkdirSync(options.folder, { recursive: true })
@@ -129,7 +129,9 @@ function reportOf(plan: Plan, results: Results): string {
   return `\n${captionOf(results)}\n\n${tables.trimEnd()}`
 }
 
-async function printSaved(name: string): Promise<number> {
+async function printSaved(name: string, args: readonly string[]): Promise<number> {
+  const other = args.find((word) => word !== '--saved')
+  if (other !== undefined) throw new UsageError(`--saved prints the whole saved run; use it without ${other}`)
   const results = savedResults(name)
   if (results === undefined) throw new UsageError(`${savedPath(name)} doesn't exist; measure with --save first`)
   console.log(reportOf((await planOf(results.command)).plan, results))

@@ -54,7 +54,7 @@ export const benchmark = defineBenchmark({
     const rows = [
       checking('id', 'producing, with ids checked', 0.85),
       checking('value', 'producing, with Avro values checked', 0.3),
-      rowOf('filter', 'a filter on a field, of Avro and of JSON', 'none', (client, subject) =>
+      rowOf('filter', 'a filter on a field: Avro with a schema, JSON without', 'none', (client, subject) =>
         search(client, subject === plain ? Buffer.from(JSON.stringify(order)) : avro),
       ),
     ]

@@ -191,13 +191,16 @@ const throughputRows: readonly Row[] = [
   },
 ]
 
+/** Our client counts whole batches as its bytes, and Kafka's only the values, so MiB/s can't be compared. */
+const consuming = throughput.filter((figure) => figure !== 'mebibytesPerSecond')
+
 const consumeRows: readonly Row[] = [
   {
     id: 'consume-100',
     name: 'consume 100 B, by batch',
     load: { kind: 'consume', isDecoded: false },
     subjects: [...both, 'kafka'],
-    figures: throughput,
+    figures: consuming,
     aims: [{ figure: 'recordsPerSecond', atLeast: 1, over: { subject: 'kafka' } }],
   },
   {
@@ -205,7 +208,7 @@ const consumeRows: readonly Row[] = [
     name: 'consume 100 B, every record decoded',
     load: { kind: 'consume', isDecoded: true },
     subjects: [...both, 'kafka'],
-    figures: throughput,
+    figures: consuming,
     aims: [{ figure: 'recordsPerSecond', atLeast: 0.5, over: { subject: 'kafka' } }],
   },
 ]

@@ -118,6 +118,11 @@ describe('the table of a benchmark', () => {
     expect(figuresTable(rows, resultsOf(samples)).match(/\*\*.*?\*\*/g)).to.deep.equal(['**3**', '**11**'])
   })
 
+  it('marks no peer whose lead is too small to be printed', () => {
+    const samples = [...rates('produce-100', 'streambus', 10_001), ...rates('produce-100', 'kafka', 10_002)]
+    expect(figuresTable(rows, resultsOf(samples))).to.contain('| 10,000 | 10,000 |')
+  })
+
   it("shows our share of the machine's limits, and none for a peer", () => {
     const samples = [
       ...rates('produce-1k', 'streambus', 102_400),
@@ -184,7 +189,7 @@ describe('the pages with results', () => {
       ...rates('produce-100', 'kafka', 200, 100, 50),
       ...rates('produce-100', 'nats', 7, 7),
     )
-    expect(made).to.contain('records/s | 200 | 100 | - | - | - |').and.contain("3 (0.5 to 4) times Kafka's rate")
+    expect(made).to.contain('records/s | 200 | 100 | - | - | - | 3 (0.5 to 4) |')
     expect(made).not.to.contain('†')
   })
 

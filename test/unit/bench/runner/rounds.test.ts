@@ -78,6 +78,7 @@ describe('the command line of a benchmark', () => {
     '--seconds=0': '--seconds is "0"; use a number above 0',
     '--seconds --save': '--seconds needs a value',
     '--save=no': '--save is "no"; use it without a value',
+    '--saved --only fast': '--saved prints the whole saved run; use it without --only',
     '--only fast': '--only has "fast"; use produce-100, ',
     '--subjects redis': '--subjects has "redis"; use streambus, ',
     '--only replay-100 --subjects nats': 'no row of replay-100 measures nats',
