@@ -160,6 +160,7 @@ describe("the PostgreSQL connector's shapes and gaps (long)", () => {
   it('has no gap after VACUUM FULL, or for removed rows that it may keep', async () => {
     await sql(parted)
     await start({ tables: 'items, t', 'removed.rows': 'keep' }).logs('following')
+    await sql("ALTER TABLE items ALTER note SET DEFAULT 'b'")
     await sql('VACUUM FULL')
     await sql('TRUNCATE items')
     await stage.worker.logs('items was truncated')
