@@ -27,11 +27,13 @@ import { failureOf, inNamespace, resource } from './namespace.js'
 describe('a cluster whose operator is killed after each step', function () {
   this.timeout(400_000)
   this.bail(true)
-  const { kubectl, get, apply, change, ready, until, untilStatus, ofPods, writesGoOn } = inNamespace('rough')
+  const { kubectl, get, apply, patch, change, ready, until, untilStatus, ofPods, writesGoOn } = inNamespace('rough')
   const lines: string[] = []
   let defaultImage = 'localhost/streambus:previous'
   let isRunning = true
   let kills = 0
+  /** While this is set, the operator stays dead once it has replaced a pod. */
+  let holdsAfterReplacing = false
   let operator: ChildProcess
   let operating: Promise<void>
   let client: Client
@@ -50,13 +52,16 @@ describe('a cluster whose operator is killed after each step', function () {
       const options = ['--kubeconfig', kubeconfig, '--namespace', 'rough', '--broker-image', defaultImage]
       operator = spawn('node', ['bin/streambus.js', 'operator', ...options], { stdio: ['ignore', 'ignore', 'pipe'] })
       const ended = once(operator, 'close')
+      let hasReplaced = false
       for await (const line of createInterface(operator.stderr!)) {
+        hasReplaced ||= /Rolling: Replacing/.test(line)
         lines.push(line)
         appendFileSync(join(runFolder(), 'killed-operator.log'), `${line}\n`)
         const isStep = /"level":30.*rough\/\w+: (?!Ready|\w+: .*Waiting)/.test(line)
         if (isStep && operator.kill('SIGKILL')) kills++
       }
       await ended
+      await until('the operator may start', () => !(hasReplaced && holdsAfterReplacing && isRunning))
     }
   }
 
@@ -77,6 +82,9 @@ describe('a cluster whose operator is killed after each step', function () {
     operator?.kill('SIGKILL')
     await operating
     await kubectl('delete sbc --all')
+    // After a failure the topic is left, and its finalizer would keep later tests from deleting the definitions.
+    for (const { metadata } of (await get('sbt')).items)
+      await patch(`sbt/${metadata.name}`, { metadata: { finalizers: null } })
   })
 
   it('is founded with the previous release, once a wrong image is corrected', async () => {
@@ -115,11 +123,16 @@ describe('a cluster whose operator is killed after each step', function () {
 
   it('upgrades, and takes no second broker while one is unready', async () => {
     const before = await ofPods('metadata.uid')
+    // On a busy machine, the operator could take the second broker before the test has frozen the first.
+    holdsAfterReplacing = true
     await change({ image: testImage })
-    await untilStatus('sbc/bus', /1 of 3 pods are replaced. Waiting until broker \d has run/)
+    await until('a pod is replaced', async () => (await ofPods('metadata.uid')).some((uid) => !before.includes(uid)))
     const id = (await ofPods('metadata.uid')).findIndex((uid) => !before.includes(uid))
+    await ready(`pod/bus-${id}`)
     const frozen = processIdOf(`bus-${id}`)
     process.kill(frozen, 'SIGSTOP')
+    await until('the others miss it', async () => (await brokers().catch(() => []))[id]?.state === 'down')
+    holdsAfterReplacing = false
     await untilStatus('sbc/bus', new RegExp(`Waiting for bus-${id} to become ready`))
     await writeFor(minUptimeMs)
     const drain = 'drain only --dry-run=server --delete-emptydir-data --timeout=2s'
