@@ -45,7 +45,7 @@ export async function watchCompilers(pids: readonly number[], load: () => Promis
   return { rate, compilingPercent: percentSince() }
 }
 
-/** The result tells how busy the JVMs' compilers have been since this call, in percent of one core. */
+/** The returned function gives the CPU time of the compilers since this call, in percent of one core. */
 export function compilerMeter(pids: readonly number[]): () => number {
   const usedMs = (): number => pids.reduce((sum, pid) => sum + compilerCpuMs(pid), 0)
   const [startMs, before] = [performance.now(), usedMs()]
