@@ -109,7 +109,7 @@ function cellOf(runs: readonly Sample[], name: string, figure: Figure, ours: num
   if (theirs === undefined) return note || '-'
   const isPeer = !runs[0]!.subject.startsWith('streambus')
   const differs = ours !== undefined && numberText(ours) !== numberText(theirs)
-  const isAhead = isPeer && differs && (figure.isHigherBetter ? theirs > ours : theirs < ours)
+  const isAhead = isPeer && !figure.isNeutral && differs && (figure.isHigherBetter ? theirs > ours : theirs < ours)
   const reached = name === 'recordsPerSecond' ? undefined : rateIfNotKept(runs)
   const text = isAhead && reached === undefined ? `**${spreadText(values)}**` : spreadText(values)
   const mark = isCold(runs) ? ` ${coldMark}` : ''

@@ -25,6 +25,8 @@ export interface Figure {
   /** It includes the unit. */
   readonly title: string
   readonly isHigherBetter?: true
+  /** The figure describes the conditions of a run, so no subject wins by it. */
+  readonly isNeutral?: true
   /** The terminal shows the figure, and the manual leaves it out. */
   readonly isDetail?: true
 }

@@ -18,7 +18,7 @@ const titles: Readonly<Record<string, Figure>> = {
   shardsPerMain: { title: 'shards that main can feed', isHigherBetter: true },
   socketSecondsPerMillion: { title: 'the socket thread, µs a record' },
   shardsPerSocketThread: { title: 'shards that a socket thread can feed', isHigherBetter: true },
-  compilingPercent: detail('JVMs compiling, % of a core'),
+  compilingPercent: { ...detail('JVMs compiling, % of a core'), isNeutral: true },
   p50Ms: { title: 'P50, ms' },
   p99Ms: { title: 'P99, ms' },
   p999Ms: detail('P99.9, ms'),

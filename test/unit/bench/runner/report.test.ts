@@ -123,6 +123,15 @@ describe('the table of a benchmark', () => {
     expect(figuresTable(rows, resultsOf(samples))).to.contain('| 10,000 | 10,000 |')
   })
 
+  it('marks no peer for a figure that only describes the run', async () => {
+    const samples = [
+      ...rounds('100-default', 'streambus', { compilingPercent: 4 }),
+      ...rounds('100-default', 'kafka', { compilingPercent: 2 }),
+    ]
+    const { plan } = await planOf(['kafka'])
+    expect(figuresTable(rowsOf(plan), resultsOf(samples))).to.contain('| JVMs compiling, % of a core | 4 | 2 |')
+  })
+
   it("shows our share of the machine's limits, and none for a peer", () => {
     const samples = [
       ...rates('produce-1k', 'streambus', 102_400),
