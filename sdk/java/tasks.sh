@@ -66,7 +66,9 @@ case ${1:-} in
   readme) readme ;;
   build) sdk --quiet test-compile dependency:build-classpath -Dmdep.outputFile=target/classpath ;;
   driver)
-    exec java -cp "$here/target/classes:$here/target/test-classes:$(<"$here/target/classpath")" \
+    # Only benchmarks run long enough to gain from the optimizing compiler.
+    if [[ ${2:-} == bench* ]]; then tier=4; else tier=1; fi
+    exec java -XX:TieredStopAtLevel=$tier -cp "$here/target/classes:$here/target/test-classes:$(<"$here/target/classpath")" \
       io.streambus.driver.Driver "${@:2}"
     ;;
   *)

@@ -26,15 +26,19 @@ export async function expiredToken(sdk: Sdk): Promise<void> {
   const stage = await Stage.broker(1, { tokensFile }, { token: fresh.token })
   const renewed = { DRIVER_TOKEN_FILE: save(`${old.token}\n`) }
   const producer = sdk.drive(`produce ${stage.grpc} tasks`, renewed)
+  producer.send(['0'])
+  await producer.untilAnswered()
   const subscriber = sdk.drive(`subscribe ${stage.grpc} tasks`, renewed)
+  await subscriber.untilValues('record', 1)
   const consumer = sdk.drive(`consume ${stage.grpc} workers tasks dead 0`, renewed)
+  await consumer.untilValues('end', 1)
   const staleProducer = sdk.drive(`produce ${stage.grpc} results`, { STREAMBUS_TOKEN: old.token })
-  const staleSubscriber = sdk.drive(`subscribe ${stage.grpc} tasks`, { STREAMBUS_TOKEN: old.token })
-  const staleConsumer = sdk.drive(`consume ${stage.grpc} stale tasks dead 0`, { DRIVER_TOKEN_FILE: save(old.token) })
-  for (const driver of [producer, staleProducer]) driver.send(['0'])
+  staleProducer.send(['0'])
   await staleProducer.untilAnswered()
-  for (const driver of [subscriber, staleSubscriber]) await driver.untilValues('record', 1)
-  for (const driver of [consumer, staleConsumer]) await driver.untilValues('end', 1)
+  const staleSubscriber = sdk.drive(`subscribe ${stage.grpc} tasks`, { STREAMBUS_TOKEN: old.token })
+  await staleSubscriber.untilValues('record', 1)
+  const staleConsumer = sdk.drive(`consume ${stage.grpc} stale tasks dead 0`, { DRIVER_TOKEN_FILE: save(old.token) })
+  await staleConsumer.untilValues('end', 1)
 
   save(`\ufeff${fresh.token}\r\n`, renewed.DRIVER_TOKEN_FILE)
   save(entries(new Date()), tokensFile)
@@ -73,12 +77,14 @@ export async function mutualTls(sdk: Sdk): Promise<void> {
   await expectReadOnce(stage, subscriber)
 
   const refused = {
-    'no TLS': sdk.drive(`subscribe ${stage.grpc} tasks`),
-    'no client certificate': sdk.drive(`subscribe ${stage.grpc} tasks`, { STREAMBUS_TLS_CA: ca }),
-    'another authority': sdk.drive(`subscribe ${stage.grpc} tasks`, { ...env, STREAMBUS_TLS_CA: save(stranger.cert) }),
-    'another host name': sdk.drive(`subscribe ${stage.grpc.replace('127.0.0.1', 'localhost')} tasks`, env),
+    'no TLS': () => sdk.drive(`subscribe ${stage.grpc} tasks`),
+    'no client certificate': () => sdk.drive(`subscribe ${stage.grpc} tasks`, { STREAMBUS_TLS_CA: ca }),
+    'another authority': () =>
+      sdk.drive(`subscribe ${stage.grpc} tasks`, { ...env, STREAMBUS_TLS_CA: save(stranger.cert) }),
+    'another host name': () => sdk.drive(`subscribe ${stage.grpc.replace('127.0.0.1', 'localhost')} tasks`, env),
   }
-  for (const [why, driver] of Object.entries(refused)) {
+  for (const [why, start] of Object.entries(refused)) {
+    const driver = start()
     await driver.until('it prints a line', () => driver.stdout.includes('\n'))
     expect(driver.stdout, why).to.match(/^error (TLS_HANDSHAKE_FAILED|NETWORK_EXCEPTION)\n$/)
     expect(await driver.ended, why).to.equal(1)

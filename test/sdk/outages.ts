@@ -70,10 +70,10 @@ export async function killedBroker(sdk: Sdk): Promise<void> {
   const { stage, cluster } = await Stage.cluster(6)
   const producer = sdk.drive(`produce ${stage.grpc} tasks`)
   const subscriber = sdk.drive(`subscribe ${stage.grpc} tasks`)
-  const consumer = sdk.drive(`consume ${stage.grpc} workers tasks dead 0`)
-  const transformer = sdk.drive(`transform ${stage.grpc} copiers tasks dead results copier`)
   producer.send(numbers(0, 100))
   await subscriber.untilValues('record', 100)
+  const consumer = sdk.drive(`consume ${stage.grpc} workers tasks dead 0`)
+  const transformer = sdk.drive(`transform ${stage.grpc} copiers tasks dead results copier`)
   await consumer.untilValues('end', 100)
   await untilCommitted(stage, transformer, 'copiers', 100)
   for (let round = 0; round < 20; round++) {

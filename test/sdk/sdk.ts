@@ -26,7 +26,10 @@ export class Sdk {
     return run(this.command(name), { env })
   }
 
-  /** Starts the driver with these space-separated arguments. */
+  /**
+   * Starts the driver with these space-separated arguments. Start at most two at a time: a JVM loads its classes within
+   * the SDK's time limit for connecting.
+   */
   drive(words: string, env: Env = {}): Driver {
     return new Driver(this.command(`driver ${words}`), { env })
   }
