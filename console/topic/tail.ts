@@ -33,7 +33,17 @@ export class Tail {
     this.waiting.push(batch)
     this.waitingCount += count
     this.waitingBytes += batch.sizeBytes
-    while (this.waiting.length > 1 && this.isFull(this.waiting[0]!)) this.drop(this.waiting.shift()!)
+    while (this.waiting.length > 1) {
+      const index = this.oldestIndex()
+      if (!this.isFull(this.waiting[index]!)) break
+      this.drop(this.waiting.splice(index, 1)[0]!)
+    }
+  }
+
+  /** Partitions overtake one another on the way, so time chooses the partition. Its first batch is the oldest. */
+  private oldestIndex(): number {
+    const { topic, partition } = this.waiting.reduce((a, b) => (b.maxTimestampMs < a.maxTimestampMs ? b : a))
+    return this.waiting.findIndex((batch) => batch.partition === partition && batch.topic === topic)
   }
 
   private countOf(batch: ConsumedBatch): number {

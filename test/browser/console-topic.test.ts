@@ -158,7 +158,9 @@ describe('a topic in the console', () => {
     const producer = room.client.producer()
     let count = 0
     const feed = setInterval(() => {
-      for (let index = 0; index < 1000; index++) producer.write({ topic: 'fast', value: `record ${count++}` })
+      for (let index = 0; index < 1000; index++) {
+        producer.write({ topic: 'fast', partition: index % 4, value: `record ${count++}` })
+      }
     }, 50)
     try {
       await room.see(/^Live\. 20 of [\d,]+\/s are shown$/)
@@ -166,13 +168,16 @@ describe('a topic in the console', () => {
     } finally {
       clearInterval(feed)
     }
-    await producer.send({ topic: 'fast', value: 'the end' })
-    await rows('the end').waitFor()
+    // Any partition may be the last to reach the page.
+    const end = { topic: 'fast', value: 'the end', timestampMs: Date.now() + 1 }
+    await producer.sendBatch([0, 1, 2, 3].map((partition) => ({ ...end, partition })))
+    await rows('the end').first().waitFor()
     await room.press('Space')
-    const gap = rows('left out').last()
-    const before = await gap.textContent()
-    await gap.getByText('Read them').click()
-    await room.page.getByText(before!.replace('Read them', ''), { exact: true }).waitFor({ state: 'detached' })
+    await room.see('Paused.')
+    // Two gaps may have the same text.
+    const read = await rows('left out').last().getByText('Read them').elementHandle()
+    await read!.click()
+    await read!.waitForElementState('hidden')
     expect(room.complaints).to.deep.equal([])
   })
 

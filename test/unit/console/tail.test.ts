@@ -64,6 +64,23 @@ describe('Tail', () => {
     expect(tail.take(100)).to.deep.equal([])
   })
 
+  it('keeps the newest records when older ones of another partition arrive after them', () => {
+    const tail = new Tail()
+    tail.add(batchOf(0, 1, { partition: 1, timeMs: 9000 }))
+    for (const offset of [0, 1000, 2000]) tail.add(batchOf(offset, 1000, { timeMs: offset }))
+    const [gap, ...records] = tail.take(2)
+    expect(gap).to.include({ kind: 'gap', count: 2999 })
+    expect(recordsIn(records).map(({ timestampMs }) => timestampMs)).to.deep.equal([2999, 9000])
+  })
+
+  it('leaves out only the start of a partition whose times go back', () => {
+    const tail = new Tail()
+    for (const offset of [0, 1000, 2000]) tail.add(batchOf(offset, 1000, { timeMs: 9000 - offset }))
+    const [gap, record] = tail.take(1)
+    expect(gap).to.deep.include({ count: 2999, spans: [{ topic: 't', partition: 0, startOffset: 0, endOffset: 2999 }] })
+    expect(record).to.include({ offset: 2999 })
+  })
+
   it('shows the newest of too many, and says how many it left out', () => {
     const tail = new Tail()
     for (let batch = 0; batch < 200; batch++) tail.add(batchOf(batch * 1000, 1000, { timeMs: batch * 1000 }))
