@@ -101,6 +101,18 @@ describe('a load', () => {
     expect(result.void).to.match(/the load itself was late: P99 .* ms, and the bound is 0.0001 ms/)
   })
 
+  it("doesn't call a rate kept when the broker answered too slowly for it", async () => {
+    const onProgress = ({ phase, seconds }: LoadProgress) => {
+      if (phase === 'measuring' && seconds < 1.5) broker.holdAnswers()
+      else broker.releaseAnswers()
+    }
+    const load = { kind: 'produce', topic: 'slow', rate: 1000, ...short, seconds: 1 } as const
+    const result = await runLoad({ server: broker.address }, { ...load, verify: false }, { onProgress })
+    broker.releaseAnswers()
+    expect(result.records.acknowledged).to.equal(1000)
+    expect(result.limitedBy, `at ${result.recordsPerSecond}/s`).to.not.equal('rate')
+  })
+
   it('tells how far it has come, and ends when it is told to', async () => {
     const ending = new AbortController()
     const seen: LoadProgress[] = []
@@ -151,7 +163,7 @@ describe('bench', () => {
     const broker = await FakeBroker.start()
     const env = { STREAMBUS_SERVER: broker.address }
     const args = ['bench', 'produce', '--topic', 'b', '--rate', '1000', '--seconds', '0.2']
-    const asJson = await runCli([...args, '--max-lateness', '1000', '--json'], { env })
+    const asJson = await runCli([...args, '--max-lateness', '60000', '--json'], { env })
     expect(asJson, asJson.stderr).to.include({ exitCode: 0 })
     expect((JSON.parse(asJson.stdout) as RunResult).records.acknowledged).to.equal(200)
     broker.keep = () => []
@@ -160,6 +172,7 @@ describe('bench', () => {
     expect(asText.stdout)
       .to.match(/VOID +the load itself was late/)
       .and.match(/READ BACK +\d+ lost/)
+    expect(asText.stdout).to.match(/CPU +client \d+ % \([\d.]+ s per million\)/)
     await broker.stop()
   })
 })

@@ -29,7 +29,7 @@ function linesOf(result: RunResult): string[] {
   if (fanOut !== undefined) lines.push(`  to the last  ${percentiles(fanOut)}`)
   if (lateness !== undefined) lines.push(`  own lateness ${percentiles(lateness)}`)
   if (result.broker.stages !== undefined) lines.push(...stageLines(result.broker.stages))
-  const perMillion = (seconds: number) => `${seconds.toPrecision(2)} s per million`
+  const perMillion = (seconds: number) => `${Number(seconds.toPrecision(2))} s per million`
   const broker =
     cpu.brokerPercent === undefined
       ? ''

@@ -217,11 +217,10 @@ class Run {
     const fanOut = mergedOf(memories, 'fanOut').result()
     const lateness = mergedOf(memories, 'lateness').result()
     const problem = this.problem(measured, latenessProblem(lateness, endToEnd ?? produce, plan.maxLatenessMs))
-    // Fan-out delivers each record many times, but the requested rate counts records.
     const recordsPerSecond = recordCount / seconds
-    const askedPerSecond =
-      (isRead && plan.kind === 'fanout' ? totalOf(memories, Counter.acknowledged) : recordCount) / plan.seconds
-    const limitedBy = limitOf(load, askedPerSecond, this.busy(before, after))
+    // Fan-out delivers each record many times, but the requested rate counts records.
+    const reachedRate = plan.kind === 'fanout' ? totalOf(memories, Counter.acknowledged) / seconds : recordsPerSecond
+    const limitedBy = limitOf(load, reachedRate, this.busy(before, after))
     const residentMiB = after.broker.residentMiB
     const gc = gcResults(before.broker, after.broker, recordCount)
     const stages = stageResults(before.broker.metrics, after.broker.metrics)
