@@ -9,18 +9,22 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { installedProject } from '../../bench/support/installed-project.js'
 import { checkOptions, chosenOption, endWith } from '../support/options.js'
+import { electionConfig } from '../support/test-clusters.js'
 import { type Brokers, oneBroker, threeBrokers } from './brokers.js'
 
 const targets = ['uws', 'ws', 'cluster'] as const
 type Target = (typeof targets)[number]
 /** Three cases last as long as a long poll. */
-const config = { maxFetchWaitMs: 2000 }
+const config = { maxFetchWaitMs: 2000, ...electionConfig({}) }
 /** These cases allow the broker and themselves a second or less, so they run apart from the others. */
 const timedCases = 'TTL|Expir|expir|large payload appropriately|offset=now.*long-poll|long-poll.*offset=now'
-/** Six more are about webhooks, which the suite leaves out by default. */
+/**
+ * Six more are about webhooks, which the suite leaves out by default. Timed cases run one by one: some have half a
+ * second to renew a TTL, and would spend it waiting for the others' requests.
+ */
 const kinds = {
-  untimed: { pattern: `^(?!.*(${timedCases}))`, count: 288 },
-  timed: { pattern: timedCases, count: 44 },
+  untimed: { pattern: `^(?!.*(${timedCases}))`, count: 288, atOnce: 20 },
+  timed: { pattern: timedCases, count: 44, atOnce: 1 },
 }
 type Kind = keyof typeof kinds
 
@@ -37,10 +41,17 @@ const suite = installedProject('test/streams/suite')
 const folder = mkdtempSync(join(tmpdir(), 'streambus-streams-'))
 const started = new Map<Target, Brokers>()
 
-async function runCases(target: Target, pattern: string): Promise<Case[]> {
+async function runCases(target: Target, kind: Kind): Promise<Case[]> {
+  const { pattern, atOnce } = kinds[kind]
   const report = join(folder, `${target}.json`)
   rmSync(report, { force: true })
-  const options = ['--pool=threads', '--no-cache', '--testTimeout=60000', '--maxConcurrency=20', '--reporter=json']
+  const options = [
+    '--pool=threads',
+    '--no-cache',
+    '--testTimeout=60000',
+    `--maxConcurrency=${atOnce}`,
+    '--reporter=json',
+  ]
   const args = ['node_modules/vitest/vitest.mjs', 'run', ...options, `--outputFile=${report}`, '-t', pattern]
   const env = { ...process.env, STREAM_SERVERS: started.get(target)!.servers.join(',') }
   await once(spawn(process.execPath, args, { cwd: suite, env, stdio: ['ignore', 'ignore', 'inherit'] }), 'exit')
@@ -56,9 +67,9 @@ async function start(target: Target): Promise<void> {
 }
 
 async function judge(target: Target, kind: Kind): Promise<void> {
-  const { pattern, count } = kinds[kind]
+  const { count } = kinds[kind]
   let passed = 0
-  for (const { status, fullName, failureMessages } of await runCases(target, pattern)) {
+  for (const { status, fullName, failureMessages } of await runCases(target, kind)) {
     if (status === 'passed') passed++
     if (status === 'failed') console.log(`${target}: ${fullName}\n  ${failureMessages[0]?.split('\n', 2).join('\n')}`)
   }
