@@ -68,8 +68,8 @@ case ${1:-} in
   driver)
     # Only benchmarks run long enough to gain from the optimizing compiler.
     if [[ ${2:-} == bench* ]]; then tier=4; else tier=1; fi
-    exec java -XX:TieredStopAtLevel=$tier -cp "$here/target/classes:$here/target/test-classes:$(<"$here/target/classpath")" \
-      io.streambus.driver.Driver "${@:2}"
+    classes=$here/target/classes:$here/target/test-classes:$(<"$here/target/classpath")
+    exec java -XX:TieredStopAtLevel=$tier -cp "$classes" io.streambus.driver.Driver "${@:2}"
     ;;
   *)
     echo 'Usage: tasks.sh generate | format | check | test | package FOLDER | readme | build | driver ...' >&2

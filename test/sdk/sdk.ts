@@ -27,8 +27,8 @@ export class Sdk {
   }
 
   /**
-   * Starts the driver with these space-separated arguments. Start at most two at a time: a JVM loads its classes within
-   * the SDK's time limit for connecting.
+   * Starts the driver with these space-separated arguments. Start at most two of one SDK at a time: a JVM loads its
+   * classes within the SDK's time limit for connecting.
    */
   drive(words: string, env: Env = {}): Driver {
     return new Driver(this.command(`driver ${words}`), { env })
