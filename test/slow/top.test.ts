@@ -65,13 +65,13 @@ describe('top', () => {
   it('draws ten frames a second, though it asks less often', async function () {
     needsPty(this)
     const pty = cliOnPty(['top', '--interval', '5'], { env: env() })
-    const age = () => Number(/answer (\d+\.\d) s old/.exec(pty.screen.text)?.[1] ?? Number.NaN)
-    await pty.until(() => age() >= 0.3)
-    const [startAge, startCount] = [age(), pty.screen.updateCount]
-    await pty.until(() => age() >= startAge + 1.5)
-    // A machine that is busy with other things may miss some; there are never more.
-    const perSecond = (pty.screen.updateCount - startCount) / (age() - startAge)
-    expect(perSecond).to.be.within(6, 11)
+    // Each frame shows the answer's age. A busy machine skips frames, so this waits for six in a row.
+    const tenths = () => [...pty.output.matchAll(/answer (\d+\.\d) s old/g)].map(([, age]) => Math.round(+age! * 10))
+    await pty.until(() => tenths().some((first, at, all) => [1, 2, 3, 4, 5].every((n) => all[at + n] === first + n)))
+    const tenthCount = () => tenths().filter((age, at, all) => age !== all[at - 1]).length
+    const [startTenths, startFrames] = [tenthCount(), pty.screen.updateCount]
+    await pty.until(() => tenthCount() >= startTenths + 20)
+    expect(pty.screen.updateCount - startFrames).to.be.at.most(1.1 * (tenthCount() - startTenths))
     pty.type('\x03')
     expect(await pty.exit).to.equal(0)
   })
