@@ -154,7 +154,8 @@ class FloodRun {
     const aloneFromMs = performance.now()
     await pass(aloneMs)
     const alone = latenciesOf(this.ledgers, aloneFromMs)
-    const flooded = await this.flood(capacity)
+    // A pause of the machine lowers the measured capacity, and ten times that may be no flood.
+    const flooded = await this.flood(Math.max(capacity, diskBytesPerSecond / batch.length))
     this.judge(capacity, flooded)
     const seen = await this.judgeOthers(flooded.fromMs, alone)
     for (const { ws } of this.flooders) ws.destroy()
