@@ -152,7 +152,9 @@ describe('the remedies for an archive and its owner', () => {
     expect(listed.text).to.match(/DELETED TOPIC.*\norders /)
     const next = await stage.start('next', { archiveUrl })
     const { text } = await type(next, 'restore --all --take-over --force --yes')
-    expect(text).to.match(/are not restored: orders[^]*took the archive over; point .* has no topics\n$/)
+    expect(text).to.match(
+      /are not restored: orders[^]*took the archive over; point .* has no topics\n(restoring: .*\n)*$/,
+    )
     await type(next, 'topic undelete orders')
     expect(await valuesOf(next, 'orders')).to.deep.equal(range(10))
   })

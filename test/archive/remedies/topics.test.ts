@@ -36,7 +36,7 @@ for (const size of [1, 3]) {
       await one.admin.resetOffsets('books', 7, { topic: 'bills' })
       const { text } = await follow('back from the backup:', await type(one, 'topic delete bills'))
       expect(text)
-        .to.match(/restored topic bills from point .*, with 20 records\n$/)
+        .to.match(/restored topic bills from point .*, with 20 records\n(restoring: .*\n)*$/)
         .and.include('No setting changes.')
       expect(await one.read('bills')).to.deep.equal(numbered(0, 20))
       expect([configsOf(one, 'bills'), await offsetOf(one, 'books')]).to.deep.equal([{ 'retention.ms': '-1' }, 7])
@@ -191,7 +191,9 @@ describe('the remedies of a restore by name', () => {
     await producer
       .transaction((tx) => tx.send({ topic: 'bank', value: '1' }).then(() => Promise.reject(new Error('abort'))))
       .catch(() => undefined)
-    expect((await type(one, 'restore --topics bank --as bank-copy')).text).to.match(/, with 1 record\n$/)
+    expect((await type(one, 'restore --topics bank --as bank-copy')).text).to.match(
+      /, with 1 record\n(restoring: .*\n)*$/,
+    )
   })
 
   it('say what backup.enable=false costs', async () => {
