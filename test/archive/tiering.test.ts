@@ -2,7 +2,7 @@
  * Tiered topics on a broker whose encrypted archive is in a bucket that can be slow, down, full or lying.
  * Runs on: the test process with a broker and a fake S3 in it. Touches: a temporary folder, loopback.
  */
-import { readdirSync, writeFileSync } from 'node:fs'
+import { readdirSync, statSync, writeFileSync } from 'node:fs'
 import { expect } from 'chai'
 import { type ArchivedBroker, ArchiveStage, failureOf, numbered, tiered } from '../support/archive-fixture.js'
 import { FakeS3 } from '../support/fake-s3.js'
@@ -173,7 +173,11 @@ describe('a tiered topic', () => {
     await one.write('large', 0, 100, 900_000)
     await one.tier('large', 90)
     expect(await one.read('large')).to.deep.equal(numbered(0, 100))
-    await until(() => readdirSync(`${stage.folder}/one/cache`).length <= (64 << 20) / 7_000_000)
+    const cache = `${stage.folder}/one/cache`
+    const sizeOf = (name: string) => statSync(`${cache}/${name}`, { throwIfNoEntry: false })?.size ?? 0
+    const cachedBytes = () => readdirSync(cache).reduce((sum, name) => sum + sizeOf(name), 0)
+    await until(() => cachedBytes() <= 64 << 20)
+    expect(cachedBytes()).to.be.above(32 << 20)
   })
 
   it('names a wrong key, and keeps its start without the archive', async () => {
