@@ -3,7 +3,7 @@
  * Runs on: browsers. Touches: the broker.
  */
 import { type Signal, useSignal } from '@preact/signals'
-import { useEffect, useMemo, useRef } from 'preact/hooks'
+import { useEffect, useLayoutEffect, useMemo, useRef } from 'preact/hooks'
 import { address, go, hrefOf, keep } from '../frame/address.js'
 import { isStill } from '../frame/clock.js'
 import { client, may, offlineSinceMs } from '../frame/session.js'
@@ -40,7 +40,8 @@ async function prepareSearch(topic: string): Promise<void> {
 
 function FilterField({ topic, text, error }: { topic: string; text: string; error: boolean }) {
   const typed = useSignal(text)
-  useEffect(() => {
+  // An effect that waited for the next paint would overwrite what is typed until then.
+  useLayoutEffect(() => {
     typed.value = text
   }, [text])
   useEffect(() => {

@@ -181,6 +181,28 @@ describe('a topic in the console', () => {
     expect(room.complaints).to.deep.equal([])
   })
 
+  it('keeps what is typed into the filter before the page has painted the last search', async () => {
+    await room.open('/topics/orders')
+    await room.page.locator('.messages .head', { hasText: 'country' }).waitFor()
+    const shown = await room.page.locator('#filter').evaluate(async (field: HTMLInputElement) => {
+      const rendered = async () => {
+        for (let turn = 0; turn < 10; turn++) await Promise.resolve()
+      }
+      const type = (text: string) => {
+        field.value = text
+        field.dispatchEvent(new Event('input'))
+        return rendered()
+      }
+      await type('c-123')
+      field.dispatchEvent(new KeyboardEvent('keydown', { key: 'Enter' }))
+      await rendered()
+      await type('c-1234')
+      return field.value
+    })
+    expect(shown).to.equal('c-1234')
+    await room.see('Scanned all 3,000, 1 found')
+  })
+
   it('finds a record by its content, and keeps the search in the address', async () => {
     await room.open('/topics/orders')
     await room.page.locator('.messages .head', { hasText: 'country' }).waitFor()
