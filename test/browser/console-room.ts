@@ -60,7 +60,11 @@ export class ConsoleRoom {
   }
 
   async press(...keys: string[]): Promise<void> {
+    // The page forgets a G after 1.2 s, so its clock stands still until the second key.
+    const isSequence = keys[0] === 'g'
+    if (isSequence) await this.page.evaluate('{ const ms = performance.now(); performance.now = () => ms }; 0')
     for (const key of keys) await this.page.keyboard.press(key)
+    if (isSequence) await this.page.evaluate('delete performance.now')
   }
 
   /** Presses Tab until the element that `expression` describes has the focus. */

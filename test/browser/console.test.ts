@@ -150,6 +150,8 @@ describe('the console', function () {
       await room.press('/')
       await room.page.keyboard.type('img src')
       const row = room.page.locator('.connections .body .row', { hasText: markup })
+      // The whole list stays until the filtered one arrives.
+      await room.page.locator('.connections .body .row').nth(1).waitFor({ state: 'detached' })
       await row.waitFor()
       await room.see('keeps up')
       await room.press('Escape', 'ArrowDown', 'Enter')
