@@ -2,9 +2,9 @@
  * Backups and restores on a broker with a folder as its archive.
  * Runs on: the test process with brokers in it. Touches: a temporary folder.
  */
-import { cpSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import { cpSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { expect } from 'chai'
-import { type ArchivedBroker, ArchiveStage, failureOf, numbered } from '../support/archive-fixture.js'
+import { type ArchivedBroker, ArchiveStage, failureOf, numbered, objectsHolding } from '../support/archive-fixture.js'
 import { runCli } from '../support/run-cli.js'
 import { until } from '../support/until.js'
 
@@ -144,7 +144,7 @@ describe('a restore', () => {
 
   it('refuses what retention would delete at once, until the operator chooses', async () => {
     await one.admin.createTopic({ name: 'brief', configs: { 'retention.ms': '60000' } })
-    await one.write('brief', 0, 3, 0, () => ({ timestampMs: Date.now() - 59_500 }))
+    await one.write('brief', 0, 3, 0, () => ({ timestampMs: Date.now() - 55_000 }))
     const { number } = await one.point()
     const request = { topics: ['brief'], as: 'brief-kept', at: { number } }
     await until(async () => /would soon delete 100 %/.test(await failureOf(one.manage('planRestore', request))))
@@ -176,11 +176,7 @@ describe('a restore', () => {
   })
 
   it('erases forgotten points, except those that are kept by name', async () => {
-    const hasText = (text: string) =>
-      readdirSync(`${stage.folder}/one-archive/objects`).some((name) => {
-        const path = `${stage.folder}/one-archive/objects/${name}`
-        return statSync(path, { throwIfNoEntry: false }) !== undefined && readFileSync(path).includes(text)
-      })
+    const hasText = (text: string) => objectsHolding(`${stage.folder}/one-archive`, text).length > 0
     for (const name of ['kept', 'secret']) {
       await one.admin.createTopic({ name })
       await one.write(name, 0, 1, 0, () => ({ value: `the ${name} record` }))
@@ -221,7 +217,7 @@ describe('a restore', () => {
     await one.write('frail', 0, 1, 0, () => ({ value: 'a frail record' }))
     const { number } = await one.point()
     const folder = `${stage.folder}/one-archive/objects`
-    const name = readdirSync(folder).find((file) => readFileSync(`${folder}/${file}`).includes('a frail record'))
+    const [name] = objectsHolding(`${stage.folder}/one-archive`, 'a frail record')
     const sound = readFileSync(`${folder}/${name}`)
     writeFileSync(`${folder}/${name}`, sound.toString('latin1').replace('frail', 'FRAIL'), 'latin1')
     const { id } = await one.manage('verify')
@@ -320,7 +316,7 @@ describe('an archive and its owner', () => {
     const copy = await stage.start('copy', { archiveUrl })
     await copy.problem(/but this cluster's last one is.*older copy/)
     await copy.close()
-    rmSync(archiveUrl, { recursive: true })
+    renameSync(archiveUrl, `${archiveUrl}-lost`)
     await old.problem(/is empty, but this cluster has written .* start-over/)
     await old.manage('startOver')
     await old.point()

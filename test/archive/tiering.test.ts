@@ -34,10 +34,14 @@ describe('a tiered topic', () => {
   /** Three chunks of 100 records, none of which is on the disk any more. */
   async function filled(name: string, configs = {}) {
     await one.admin.createTopic({ name, configs: { ...tiered, ...configs } })
+    // A point in the middle of a write would end a chunk there.
+    await one.admin.alterBrokerConfig({ archiveIntervalMs: '1h' })
+    await one.point()
     for (const first of [0, 100, 200]) {
       await one.write(name, first, 100, 1000, (number) => ({ timestampMs: firstMs + 10_000 * number }))
       await one.point()
     }
+    await one.admin.alterBrokerConfig({ archiveIntervalMs: '1s' })
     await one.tier(name, 300)
   }
 

@@ -2,7 +2,7 @@
  * A small broker with an archive in the test's process, and the archive's commands as calls.
  * Runs on: the test process. Touches: the folders that it is given.
  */
-import { mkdtempSync, readdirSync, rmSync } from 'node:fs'
+import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import type { ArchiveStatus } from '#core/archive/archive-api.js'
 import { Api, readManageArchiveResponse, writeManageArchiveRequest } from '#core/wire/protocol/codecs.generated.js'
@@ -18,6 +18,18 @@ export function failureOf(work: Promise<unknown>): Promise<string> {
     () => 'no error',
     ({ name, message }) => `${name}: ${message}`,
   )
+}
+
+/** The names of the objects that hold `text`. A broker may write and sweep the archive meanwhile. */
+export function objectsHolding(archiveFolder: string, text: string): string[] {
+  return readdirSync(`${archiveFolder}/objects`).filter((name) => {
+    try {
+      return !name.startsWith('.') && readFileSync(`${archiveFolder}/objects/${name}`).includes(text)
+    } catch (error) {
+      if (error.code === 'ENOENT') return false
+      throw error
+    }
+  })
 }
 
 /** A temporary folder with the brokers that a test starts in it. */

@@ -2,11 +2,11 @@
  * A tired operator, who runs what the command line prints. `npm run check` demands a call of `follow` for each remedy.
  * Runs on: the test process. Touches: child processes, the stage's folder.
  */
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { setTimeout as delay } from 'node:timers/promises'
 import { expect } from 'chai'
 import { connect } from '#src/client/index.js'
-import { ArchivedBroker, type ArchiveStage } from '../../support/archive-fixture.js'
+import { ArchivedBroker, type ArchiveStage, objectsHolding } from '../../support/archive-fixture.js'
 import { TestCluster } from '../../support/cluster-fixture.js'
 import { type CliOptions, runCli } from '../../support/run-cli.js'
 import type { FailoverOption } from '../../support/test-clusters.js'
@@ -102,10 +102,8 @@ export function interruptAt(words: string): CliOptions {
 
 /** Changes the objects that hold `text`, and returns what puts them back. */
 export function damage(archiveFolder: string, text: string): () => void {
-  const paths = readdirSync(`${archiveFolder}/objects`).flatMap((name) =>
-    name.startsWith('.') ? [] : `${archiveFolder}/objects/${name}`,
-  )
-  const sound = paths.map((path) => [path, readFileSync(path)] as const).filter(([, bytes]) => bytes.includes(text))
+  const paths = objectsHolding(archiveFolder, text).map((name) => `${archiveFolder}/objects/${name}`)
+  const sound = paths.map((path) => [path, readFileSync(path)] as const)
   expect(sound, `objects with ${text}`).not.to.have.length(0)
   for (const [path, bytes] of sound)
     writeFileSync(path, bytes.toString('latin1').replace(text, text.toUpperCase()), 'latin1')

@@ -3,9 +3,9 @@
  * Runs on: the test process with brokers in it. Touches: a temporary folder.
  */
 import { randomBytes } from 'node:crypto'
-import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { expect } from 'chai'
-import { type ArchivedBroker, ArchiveStage, tiered } from '../../support/archive-fixture.js'
+import { type ArchivedBroker, ArchiveStage, objectsHolding, tiered } from '../../support/archive-fixture.js'
 import { rootToken, withRoot } from '../../support/kafka-access.js'
 import { TcpProxy } from '../../support/tcp-proxy.js'
 import { until } from '../../support/until.js'
@@ -15,10 +15,7 @@ describe('the upkeep of an archive', () => {
   let stage: ArchiveStage
   let archive: string
   let one: ArchivedBroker
-  const objectsWith = (text: string) =>
-    readdirSync(`${archive}/objects`).filter(
-      (name) => !name.startsWith('.') && readFileSync(`${archive}/objects/${name}`).includes(text),
-    )
+  const objectsWith = (text: string) => objectsHolding(archive, text)
 
   beforeEach(() => {
     stage = new ArchiveStage()
