@@ -11,6 +11,7 @@ import { releaseVersion } from '#core/version.js'
 import { type Broker, startBroker } from '#src/broker/start-broker.js'
 import { type Client, connect } from '#src/client/index.js'
 import { runProgram } from '#src/cli/run-program.js'
+import { stretchedEnv } from '../support/patient-time.js'
 import { type CliOptions, type CliResult, runCli } from '../support/run-cli.js'
 
 const small = { journalMemoryBytes: 4 << 20, volatileMemoryBytes: 2 << 20, shards: 1, pinShards: false } as const
@@ -300,8 +301,9 @@ describe('command line with a broker', function () {
   describe('completion', () => {
     it('knows the topics of the broker, and is silent when there is none', async () => {
       const topic = await newTopic()
-      const completed = await succeed(['complete', '--', 'consume', topic.slice(0, -1)])
-      expect(completed).to.contain(`${topic}\t\n`).and.match(/:4\n$/)
+      const completed = await run(['complete', '--', 'consume', topic.slice(0, -1)], { env: stretchedEnv })
+      expect(completed.exitCode, completed.stderr).to.equal(0)
+      expect(completed.stdout).to.contain(`${topic}\t\n`).and.match(/:4\n$/)
       const nowhere = await run(['complete', '--', 'consume', ''], { env: { STREAMBUS_SERVER: '127.0.0.1:1' } })
       expect(nowhere).to.deep.equal({ exitCode: 0, stdout: ':4\n', stderr: '' })
     })

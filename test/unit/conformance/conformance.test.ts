@@ -7,6 +7,7 @@ import { expect } from 'chai'
 import { connect } from '#src/client/index.js'
 import { clientRules } from '#src/tools/conformance/client-rules.js'
 import { type ConformanceReport, runConformance } from '#src/tools/conformance/run-conformance.js'
+import { countingOnlyPauses, stretchTimeouts } from '../../support/patient-time.js'
 import { type Mistake, mistakes, SimpleClient } from '../../support/simple-client.js'
 
 /** The program that docs/reference/writing-a-client.md has. */
@@ -24,7 +25,7 @@ async function judgeOurs(): Promise<ConformanceReport> {
   let ended: Promise<void> | undefined
   const report = await runConformance({
     port: 0,
-    idleTimeoutMs: 2000,
+    idleTimeoutMs: 5000,
     onListening: (port) => {
       ended = copyTasks(`127.0.0.1:${port}`)
     },
@@ -42,7 +43,7 @@ async function judge(mistake?: Mistake): Promise<ConformanceReport> {
   let client: SimpleClient | undefined
   const report = await runConformance({
     port: 0,
-    idleTimeoutMs: 2000,
+    idleTimeoutMs: mistake === undefined ? 5000 : 2000,
     timeoutMs: mistake === undefined ? 5000 : 1000,
     ...(mistake === undefined ? {} : { only: checksFor(mistakes[mistake]) }),
     onListening: (port) => (client = new SimpleClient(`ws://127.0.0.1:${port}`, mistake)),
@@ -77,9 +78,10 @@ describe('a client', () => {
       // At the same time: most of it is waiting for what never comes. Those that are too fast need the processor.
       const hasty = names.filter((name) => name.endsWith('without a pause'))
       await Promise.all(names.filter((name) => !hasty.includes(name)).map(run))
-      // A busy machine can make them slow enough to pass.
+      // By the real clock, a busy machine can make them slow enough to pass.
       for (const name of hasty) {
-        for (let tries = 0; tries < 5 && reports.get(name)?.isPassed !== false; tries++) await run(name)
+        const undo = stretchTimeouts()
+        await countingOnlyPauses(() => run(name)).finally(undo)
       }
     })
 

@@ -7,6 +7,7 @@ import { once } from 'node:events'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { WebSocket } from 'ws'
 import { ScriptedBroker } from '#src/tools/conformance/scripted-broker.js'
+import { countingOnlyPauses } from '../../support/patient-time.js'
 
 const idleTimeoutMs = 200
 
@@ -36,7 +37,7 @@ describe('the scripted broker, with a client that neither reads nor writes', () 
   })
 
   it('expects no Ping once it has closed the connection itself', async () => {
-    await connectSilently()
+    await countingOnlyPauses(connectSilently)
     broker.shutDown()
     await sleep(2 * idleTimeoutMs)
     expect(broker.openCount).to.equal(1)
