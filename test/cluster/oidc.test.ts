@@ -7,7 +7,7 @@ import { createToken } from '#src/broker/gateway/token-hashing.js'
 import { sendChanges } from '#src/client/row-requests.js'
 import { connect } from '#src/index.js'
 import { TestCluster } from '../support/cluster-fixture.js'
-import { askBroker } from '../support/console-client.js'
+import { findConnections } from '../support/console-client.js'
 import { HttpClient } from '../support/http-client.js'
 import { TestProvider } from '../support/oidc-provider.js'
 import { auth0, groupIds } from '../support/provider-claims.js'
@@ -42,8 +42,7 @@ describe("a provider's token in a cluster", () => {
       await new HttpClient(cluster.broker(id).port, longest).ok('POST /v1/topics/orders/records', Buffer.from('a'))
       const client = await connect({ server: cluster.url(id), token: longest, discover: false })
       expect(await client.producer().send({ topic: 'orders', value: 'b' })).to.include({ offset: 2 * id + 1 })
-      const found = await askBroker(client, 'FindConnections', { query: 'auth0|', onlySlow: false, skip: 0, limit: 9 })
-      expect(found.missingBrokers).to.deep.equal([])
+      expect(await findConnections(client, 'auth0|')).not.to.have.length(0)
       await client.close()
     }
   })

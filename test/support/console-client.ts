@@ -7,6 +7,7 @@ import type { ByteWriter } from '#core/base/bytes/byte-writer.js'
 import { Api, type ApiName, codecs } from '#core/wire/protocol/codecs.generated.js'
 import type { Client } from '#src/client/index.js'
 import type { Connection } from '#src/client/connection.js'
+import { until } from './until.js'
 
 type Codecs = typeof codecs
 type RequestOf<Name extends ApiName> = Codecs[Name]['request'] extends { read: (reader: ByteReader) => infer Request }
@@ -33,5 +34,13 @@ export function askBroker<Name extends ApiName>(
     write: (writer) => codec.request.write(writer, request),
     read: (reader) => codec.response.read(reader),
     isRepeatable: true,
+  })
+}
+
+/** A list leaves out a broker that is slow to answer, so this waits for one that lacks exactly `missingBrokers`. */
+export function findConnections(client: Client, query: string, missingBrokers: readonly number[] = []) {
+  return until(`a list of connections that lacks only the brokers [${missingBrokers}]`, async () => {
+    const found = await askBroker(client, 'FindConnections', { query, onlySlow: false, skip: 0, limit: 100 })
+    return found.missingBrokers.join() === missingBrokers.join() && found.items
   })
 }

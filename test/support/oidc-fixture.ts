@@ -5,7 +5,7 @@
 import { createToken } from '#src/broker/gateway/token-hashing.js'
 import type { BrokerOptions } from '#src/broker/start-broker.js'
 import { connect } from '#src/index.js'
-import { askBroker } from './console-client.js'
+import { askBroker, findConnections } from './console-client.js'
 import type { KafkaClient } from './kafka-client.js'
 import { KafkaFixture } from './kafka-fixture.js'
 import { TestProvider } from './oidc-provider.js'
@@ -40,7 +40,7 @@ export async function startOidcFixture(algorithm?: string, options: BrokerOption
       return askBroker(root, 'AlterBrokerConfig', { configs, reset: [] })
     },
     async connectionIdsOf(name: string): Promise<number[]> {
-      const { items } = await askBroker(root, 'FindConnections', { query: '', onlySlow: false, skip: 0, limit: 100 })
+      const items = await findConnections(root, '')
       return items.flatMap(({ connection }) => (connection.principal === name ? connection.connectionId : []))
     },
     async close(): Promise<void> {
