@@ -35,10 +35,13 @@ function expectExit(outcome: Outcome, block: Block): void {
   expect(outcome.exitCode, `${block.page}:${block.line}\n${outcome.stdout}${outcome.stderr}`).to.equal(wanted)
 }
 
+/** The backup commands print these when they take more than a few seconds. */
+const progressLines = /^(restoring into a scratch folder:|comparing:|verifying point \d+:|\S+ \w*B to upload,) .*\n/gm
+
 async function runConsole(room: PageRoom, block: Block): Promise<void> {
   for (const { command, output } of consoleStepsOf(block.text)) {
     const { stdout, stderr } = await room.run(`{ ${command}\n} 2>&1 || true\n`)
-    const printed = `${stdout}${stderr}`.replace(/\n$/, '').split('\n')
+    const printed = `${stdout}${stderr}`.replace(progressLines, '').replace(/\n$/, '').split('\n')
     const lines = printed.length === 1 && printed[0] === '' ? [] : printed
     const wanted = output.join('\n')
     expect(isAsPrinted(lines, output), `$ ${command}\nprints\n${printed.join('\n')}\nnot\n${wanted}`).to.equal(true)

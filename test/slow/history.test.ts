@@ -61,7 +61,9 @@ describe('the history on disk', () => {
     expect(isWhole).to.equal(true)
     expect(samples.some(({ writtenPerS }) => writtenPerS > 0)).to.equal(true)
     expect(samples.map(({ timeMs }) => timeMs)).to.deep.equal(samples.map(({ timeMs }) => timeMs).sort((a, b) => a - b))
-    const texts = events.map(({ text }) => text.replace(/version \S+/, 'version V'))
+    // A busy machine can make any commit slow enough for an event.
+    const isOfTest = ({ text }) => !text.startsWith('Synced writes took')
+    const texts = events.filter(isOfTest).map(({ text }) => text.replace(/version \S+/, 'version V'))
     expect(texts).to.deep.equal([
       'The broker started, version V',
       'Topic orders was created with 1 partition',
@@ -78,7 +80,7 @@ describe('the history on disk', () => {
     const again = await askBroker(client, 'GetHistory', { sinceMs: seenMs })
     expect(again.samples).to.have.length.above(0)
     expect(again.samples.every(({ timeMs }) => timeMs > seenMs)).to.equal(true)
-    expect(again.events).to.deep.equal([])
+    expect(again.events.filter(isOfTest)).to.deep.equal([])
     await stop()
   })
 
