@@ -48,7 +48,7 @@ describe('the client in a cluster', () => {
   })
 
   it('leaves a broker that is silent to it alone, and says why', async () => {
-    const cluster = await startLocalCluster({ failover: true })
+    const cluster = await startLocalCluster()
     const proxy = await TcpProxy.start(cluster.brokers[0]!.port)
     const servers = [proxy.address, ...cluster.servers.slice(1)]
     const transports = ['websocket', 'http'] as const

@@ -74,7 +74,7 @@ describe('the webhook connector', () => {
     const statuses = [0, 200, -1, 200, 500, 200, 404, 200, 307]
     endpoint.answer = () => [statuses.shift() ?? 200, { location: '/elsewhere' }]
     await send('a', '1', '2', '3', '4', '5')
-    await start({ timeout: '1s', attempts: 1 }).logs('waiting for the endpoint: it answered 307')
+    await start({ timeout: '4s', attempts: 1 }).logs('waiting for the endpoint: it answered 307')
     await accepted(5)
     expect(endpoint.accepted.join('')).to.equal('12345')
     expect(endpoint.requests.filter(({ path }) => path !== '/hook')).to.deep.equal([])

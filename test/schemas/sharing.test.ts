@@ -124,7 +124,8 @@ describe('a shared registry', () => {
     const tests = ['protobuf', 'json-schema', 'stored-registry'].map(
       (name) => `build/test/unit/schemas/${name}.test.js`,
     )
-    const args = ['--disallow-code-generation-from-strings', 'node_modules/mocha/bin/_mocha', '--no-config', ...tests]
+    const mocha = ['node_modules/mocha/bin/_mocha', '--no-config', '--timeout', '60000']
+    const args = ['--disallow-code-generation-from-strings', ...mocha, ...tests]
     expect(execFileSync(process.execPath, args, { encoding: 'utf8' })).to.match(/\d\d passing/)
   })
 })

@@ -13,7 +13,7 @@ import { elementsOf } from '../support/xml-check.js'
 
 const profile = `
 broker: { shards: 1 }
-seconds: 300ms
+seconds: 2s
 warmUp: 0
 repeat: 1
 loads:

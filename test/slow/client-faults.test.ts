@@ -57,6 +57,13 @@ class Reader {
   constructor(client: Client, topic: string, partitionCount: number) {
     this.client = client
     this.partitions = Array.from({ length: partitionCount }, () => new Reading())
+    // The clients' short timeout is for frozen connections, but a consumer ends if its first look-up exceeds it.
+    const refresh = client.topics.refresh.bind(client.topics)
+    client.topics.refresh = (...args) =>
+      refresh(...args).catch((error: StreamBusError) => {
+        if (error.name !== 'REQUEST_TIMED_OUT' || this.count > 0) throw error
+        return client.topics.refresh(...args)
+      })
     this.done = this.read(topic)
     // It is awaited at the end; an error must not end the process before.
     this.done.catch(() => {

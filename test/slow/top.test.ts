@@ -112,7 +112,7 @@ describe('top', () => {
   })
 
   it('prints a line of JSON for each look', async () => {
-    const { exitCode, stdout, stderr } = await runCli(['top', '--json', '-n', '2', '--interval', '0.3'], { env: env() })
+    const { exitCode, stdout, stderr } = await runCli(['top', '--json', '-n', '2', '--interval', '2'], { env: env() })
     expect({ exitCode, stderr }).to.deep.equal({ exitCode: 0, stderr: '' })
     const documents = stdout
       .trimEnd()

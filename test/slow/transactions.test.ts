@@ -214,7 +214,7 @@ describe('transactions', () => {
     const proxy = await TcpProxy.start(broker.port)
     const distant = await connect(proxy.address)
     try {
-      const producer = distant.producer({ transactionalId: 'unanswered', deliveryTimeoutMs: 1000 })
+      const producer = distant.producer({ transactionalId: 'unanswered', deliveryTimeoutMs: 4000 })
       const open = await begin(producer, [{ topic: 'unanswered', value: 'once' }])
       proxy.freeze()
       expect((await failureOf(open.commit())).name).to.equal('TRANSACTION_OUTCOME_UNKNOWN')

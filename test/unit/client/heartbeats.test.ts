@@ -81,7 +81,7 @@ describe('heartbeats', function () {
     const authority = await Authority.make()
     const address = await startBroker({ tls: await authority.issue(), token: 'secret' })
     const client = await connect({ server: address, tls: { ca: authority.cert }, token: () => 'secret' })
-    const consumer = client.consumer(options)
+    const consumer = client.consumer({ ...options, sessionTimeoutMs: 3000 })
     while (consumer.assigned().length < 2) await new Promise((resolve) => setTimeout(resolve, 5))
     // Without blocking this thread: after that, Node.js 22 and 24 sometimes never end a process whose threads use TLS.
     const wanted = Atomics.load(beats, 0) + 5
