@@ -176,7 +176,8 @@ describe('a restore', () => {
   })
 
   it('erases forgotten points, except those that are kept by name', async () => {
-    const hasText = (text: string) => objectsHolding(`${stage.folder}/one-archive`, text).length > 0
+    const hasText = (text: string) =>
+      objectsHolding(`${stage.folder}/one-archive`, text, { withTemporary: true }).length > 0
     for (const name of ['kept', 'secret']) {
       await one.admin.createTopic({ name })
       await one.write(name, 0, 1, 0, () => ({ value: `the ${name} record` }))

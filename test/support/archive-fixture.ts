@@ -21,10 +21,11 @@ export function failureOf(work: Promise<unknown>): Promise<string> {
 }
 
 /** The names of the objects that hold `text`. A broker may write and sweep the archive meanwhile. */
-export function objectsHolding(archiveFolder: string, text: string): string[] {
+export function objectsHolding(archiveFolder: string, text: string, { withTemporary = false } = {}): string[] {
   return readdirSync(`${archiveFolder}/objects`).filter((name) => {
+    if (name.startsWith('.') && !withTemporary) return false
     try {
-      return !name.startsWith('.') && readFileSync(`${archiveFolder}/objects/${name}`).includes(text)
+      return readFileSync(`${archiveFolder}/objects/${name}`).includes(text)
     } catch (error) {
       if (error.code === 'ENOENT') return false
       throw error
