@@ -33,6 +33,8 @@ interface UserData {
   handler?: SocketHandler
 }
 
+const maxListenAttempts = 10
+
 /** Returns the path of the binary for exactly this Node.js and platform, or undefined if there is none. */
 export function uwsBinaryPath(): string | undefined {
   const { platform, arch, versions } = process
@@ -185,9 +187,16 @@ class UwsTransport implements Transport {
   }
 
   async listen(): Promise<number> {
-    this.port = await probePort(this.options.host, this.options.port)
-    this.listening = await this.listenWith(this.app)
-    return this.port
+    for (let attempt = 1; ; attempt++) {
+      this.port = await probePort(this.options.host, this.options.port)
+      try {
+        this.listening = await this.listenWith(this.app)
+        return this.port
+      } catch (error) {
+        // Someone has taken the port since the probe. With port 0, any other will do.
+        if (this.options.port !== 0 || attempt === maxListenAttempts) throw error
+      }
+    }
   }
 
   private listenWith(app: TemplatedApp): Promise<us_listen_socket> {

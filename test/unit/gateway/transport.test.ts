@@ -2,6 +2,7 @@
  * The contract of transports: bytes are the caller's again when `send` returns, and a port that is taken is refused.
  * Runs on: the test process.
  */
+import { createServer, Server } from 'node:net'
 import { expect } from 'chai'
 import { WebSocket } from 'ws'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
@@ -49,6 +50,23 @@ function optionsFor(port: number, open: (socket: Socket) => void): TransportOpti
         return { onMessage: () => undefined, onDrain: () => undefined, onClose: () => undefined }
       },
     }),
+  }
+}
+
+/** Another server takes each of the first `count` ports that are released during `listen`. */
+async function listenAmongRivals(transport: Transport, count: number): Promise<number> {
+  const close = Reflect.get(Server.prototype, 'close')
+  const rivals: Server[] = []
+  Server.prototype.close = function (done) {
+    if (rivals.length === count) return close.call(this, done)
+    const { port } = this.address()
+    return close.call(this, () => rivals.push(createServer().on('error', done).listen(port, '127.0.0.1', done)))
+  }
+  try {
+    return await transport.listen()
+  } finally {
+    Server.prototype.close = close
+    for (const rival of rivals) rival.close()
   }
 }
 
@@ -103,6 +121,12 @@ for (const kind of frontEnds) {
         )
       expect(StreamBusError.is(error) && error.name).to.equal('ADDRESS_IN_USE')
       expect((error as Error).message).to.contain(`127.0.0.1:${port}`)
+    })
+
+    it('finds a port for 0, though others take the first ones that were free', async () => {
+      const transport = make(0, () => undefined)
+      const port = await listenAmongRivals(transport, 2)
+      expect(await (await fetch(`http://127.0.0.1:${port}`)).text()).to.equal('x')
     })
 
     it('refuses an address that this machine does not have', async () => {
