@@ -7,12 +7,10 @@ import { expect } from 'chai'
 import { groupPartitionOf } from '#core/coordinators/common/group-partition.js'
 import { internalTopicTable } from '#core/cluster/metadata/internal-topics.js'
 import type { GroupDescription } from '#src/index.js'
-import { until } from '../support/cluster-fixture.js'
-import { KafkaClient } from '../support/kafka-client.js'
 import { type KafkaBrokers, threeBrokers } from './brokers.js'
 import { type Example, examples, withKip848 } from './examples.js'
 import { isInstalled, skipWithout } from './program.js'
-import { createTopics, ordersOf, placeOrders, Team } from './shop.js'
+import { coordinatorOf, createTopics, ordersOf, placeOrders, Team } from './shop.js'
 
 type Pair = readonly [title: string, one: Example, other?: Example, kind?: GroupDescription['kind']]
 
@@ -40,17 +38,6 @@ describe('more Kafka clients on a cluster (long)', () =>
     ['kafkajs beside KIP-848', examples.kafkajs, withKip848(confluent), 'consumer'],
     ['kafka-python beside KIP-848', examples.kafkaPython, withKip848(confluent), 'consumer'],
   ]))
-
-async function coordinatorOf({ bootstrap }: KafkaBrokers, group: string): Promise<number> {
-  const client = await KafkaClient.connect(bootstrap.split(',')[0]!)
-  let nodeId = -1
-  await until(`${group} has a coordinator`, async () => {
-    nodeId = (await client.ask('FindCoordinator', { key: group }, 3)).nodeId
-    return nodeId >= 0
-  })
-  client.close()
-  return nodeId
-}
 
 /** Not broker 0: @platformatic/kafka takes that id for "unknown", and only then looks for its coordinator again. */
 async function groupsOfOneCoordinator(brokers: KafkaBrokers): Promise<string[]> {

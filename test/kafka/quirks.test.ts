@@ -1,6 +1,6 @@
 /**
- * What single libraries do unlike the others: kafka-go fails at batches without records, and several write an epoch
- * and a sequence without being idempotent.
+ * What single libraries do unlike the others: kafka-python assigns partitions before it knows them, kafka-go fails at
+ * batches without records, and several write an epoch and a sequence without being idempotent.
  * Runs on: the test process, Kafka, the command line, the programs of examples/kafka.
  */
 import { expect } from 'chai'
@@ -9,10 +9,41 @@ import { consumeAll } from '../support/keyed-history.js'
 import { clusterAt, createTopic } from '../support/migration-stage.js'
 import { produce } from '#src/tools/migrate/kafka/partitions.js'
 import { type KafkaBrokers, oneBroker } from './brokers.js'
-import { committedReaderInKafkaGo, examples } from './examples.js'
+import { committedReaderInKafkaGo, copiers, examples } from './examples.js'
 import { Program, run, skipWithout } from './program.js'
 import { RealKafka } from './real-kafka.js'
-import { ordersOf } from './shop.js'
+import { coordinatorOf, createTopics, ordersOf, partitionCount } from './shop.js'
+
+/** Runs a program with the library's log. The backoff delays the request for metadata, so that a join overtakes it. */
+const withLateMetadata = `
+import logging, os, runpy, sys
+sys.path.insert(0, os.path.dirname(sys.argv[1]))
+from kafka import KafkaConsumer
+KafkaConsumer.DEFAULT_CONFIG["retry_backoff_ms"] = 2000
+logging.basicConfig(level=logging.INFO)
+runpy.run_path(sys.argv[1])
+`
+
+describe('kafka-python, which can hang after an empty first assignment', () => {
+  let brokers: KafkaBrokers
+
+  before(async () => createTopics((brokers = await oneBroker())))
+  after(() => brokers?.close())
+
+  for (const [name, example] of Object.entries({ worker: examples.kafkaPython, copier: copiers['kafka-python'] })) {
+    it(`gets all partitions at once in the ${name}`, async function () {
+      skipWithout(this, ...example.needs)
+      // Waiting for the coordinator would give the metadata time to arrive.
+      await coordinatorOf(brokers, name)
+      const [python, ...args] = await example.build()
+      const env = { KAFKA_BROKERS: brokers.bootstrap, KAFKA_GROUP: name }
+      const program = new Program([python, '-c', withLateMetadata, ...args], { env })
+      const firstAssignment = () => /Setting newly assigned partitions (.*)\n/.exec(program.stderr)?.[1]
+      await program.until('it has an assignment', firstAssignment)
+      expect(firstAssignment()!.match(/partition=\d+/g) ?? [], firstAssignment()).to.have.length(partitionCount)
+    })
+  }
+})
 
 describe('the quirks of Kafka libraries (long)', () => {
   let brokers: KafkaBrokers | undefined

@@ -4,6 +4,7 @@
  */
 import type { GroupDescription } from '#src/index.js'
 import { until } from '../support/cluster-fixture.js'
+import { KafkaClient } from '../support/kafka-client.js'
 import type { KafkaBrokers } from './brokers.js'
 import type { Example } from './examples.js'
 import { patienceMs, Program } from './program.js'
@@ -22,6 +23,17 @@ export async function placeOrders({ client }: KafkaBrokers, label: string): Prom
     orders.map((value, at) => producer.send({ topic: 'orders', partition: at % partitionCount, value })),
   )
   return orders
+}
+
+export async function coordinatorOf({ bootstrap }: KafkaBrokers, group: string): Promise<number> {
+  const client = await KafkaClient.connect(bootstrap.split(',')[0]!)
+  let nodeId = -1
+  await until(`${group} has a coordinator`, async () => {
+    nodeId = (await client.ask('FindCoordinator', { key: group }, 3)).nodeId
+    return nodeId >= 0
+  })
+  client.close()
+  return nodeId
 }
 
 export const ordersOf = ({ stdout }: Program): string[] =>

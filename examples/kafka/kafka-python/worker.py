@@ -17,8 +17,9 @@ producer = KafkaProducer(bootstrap_servers=brokers)
 consumer = KafkaConsumer("orders", bootstrap_servers=brokers, group_id=group, auto_offset_reset="earliest")
 while not stop.is_set():
     try:
+        consumer.partitions_for_topic("orders")  # Version 3.0 can hang if it joins before it knows the partitions.
         batches = consumer.poll(timeout_ms=1000)
-    except KafkaConnectionError as error:  # Raised if a broker is down while the client looks for its coordinator.
+    except KafkaConnectionError as error:  # Raised if a broker is down while the client looks something up.
         print(f"trying again: {error}", file=sys.stderr)
         stop.wait(0.5)
         continue

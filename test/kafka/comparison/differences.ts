@@ -142,7 +142,7 @@ export const differences: readonly Difference[] = [
     behaviour:
       'A new member gets its id without a second request, and a new group starts without waiting 3 s for more. ' +
       'KIP-848 members send a heartbeat every 2 s, and every 250 ms in a handover.',
-    reason: 'Rebalances end sooner.',
+    reason: 'Rebalances end sooner. kafka-python needs [one more call](clients.md#kafka-python) for that.',
     lines: [
       /JoinGroup \(without an id\) .* errorCode: Kafka 79, StreamBus NONE/,
       /heartbeatIntervalMs: Kafka 5000, StreamBus (2000|250)$/,

@@ -9,6 +9,7 @@ producer = KafkaProducer(bootstrap_servers=brokers, transactional_id=name)
 producer.init_transactions()
 consumer = KafkaConsumer("orders", bootstrap_servers=brokers, group_id=name, group_instance_id=name,
                          auto_offset_reset="earliest", enable_auto_commit=False, isolation_level="read_committed")
+consumer.partitions_for_topic("orders")  # Version 3.0 can hang if it joins before it knows the partitions.
 for count in itertools.count():
     polled = consumer.poll(timeout_ms=100)
     if not polled:
