@@ -44,6 +44,12 @@ const pendingMarkers = struct({ id: text, ...producer, serial: i32, isCommit: bo
 /** Markers that have to be written. */
 export type PendingMarkers = ValueOf<typeof pendingMarkers>
 
+/**
+ * As the producer id of `init`: a new producer, unless another has started since the id had `epoch`, which is -1 for an
+ * unknown id. Coordinators before 0.21 read it as -1.
+ */
+export const newUnlessOvertaken = -2
+
 const messages = {
   /** With producer id -1 it fences all earlier producers. Otherwise that producer asks for a new epoch. */
   init: {

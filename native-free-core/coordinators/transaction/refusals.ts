@@ -43,6 +43,8 @@ export const refusals = {
     ),
   stillEnding: ({ id, state }: Transaction) =>
     new StreamBusError('CONCURRENT_TRANSACTIONS', `the last transaction of ${shown(id)} is still ${state}`),
+  overtaken: ({ id }: Transaction) =>
+    new StreamBusError('CONCURRENT_TRANSACTIONS', `transactional id ${shown(id)} changed while this producer started`),
   tooManyPartitions: ({ id }: Transaction) =>
     new StreamBusError(
       'TRANSACTION_ABORTABLE',

@@ -15,7 +15,13 @@ import { errorTable } from '#core/base/errors/error-table.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { type RecordBatchView, RecordReader } from '#core/storage/log/record-batch.js'
 import { EndingTransactions } from './ending-transactions.js'
-import { type Answered, type Asked, type TransactionDescription, transactionMessages } from './messages.js'
+import {
+  type Answered,
+  type Asked,
+  newUnlessOvertaken,
+  type TransactionDescription,
+  transactionMessages,
+} from './messages.js'
 import { checkTransactionalId, refusals } from './refusals.js'
 import { lastEpoch, nobody, type ProducerEpoch, Transaction } from './transaction.js'
 import type { TransactionBudget } from './transaction-budget.js'
@@ -193,6 +199,8 @@ export class TransactionCoordinator implements Machine, Handlers {
     const { maxTransactionTimeoutMs } = this.settings
     if (timeoutMs < 1 || timeoutMs > maxTransactionTimeoutMs) throw refusals.timeout(timeoutMs, maxTransactionTimeoutMs)
     const known = this.store.get(id)
+    if (known !== undefined && asked.producerId === newUnlessOvertaken && known.startEpoch > asked.epoch)
+      throw refusals.overtaken(known)
     if (known === undefined) this.store.requireSpace(call.principal)
     if (known === undefined && spareProducerId < 0) return call.reply(null)
     if (known === undefined) this.store.makeSpaceForId()
@@ -208,6 +216,7 @@ export class TransactionCoordinator implements Machine, Handlers {
     transaction.principal = call.principal
     transaction.timeoutMs = timeoutMs
     const producer = this.usableProducer(transaction, spareProducerId)
+    if (isNew && producer !== null) transaction.startEpoch = producer.epoch
     this.save(transaction)
     // The new producer may rely on its predecessor's transaction being over for all readers.
     call.after(transaction, () => {
@@ -232,6 +241,7 @@ export class TransactionCoordinator implements Machine, Handlers {
     if (transaction.producer.epoch < lastEpoch) return transaction.producer
     if (spareProducerId < 0) return null
     transaction.producer = { producerId: spareProducerId, epoch: 0 }
+    transaction.startEpoch = 0
     return transaction.producer
   }
 

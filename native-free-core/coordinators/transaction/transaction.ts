@@ -56,6 +56,8 @@ export class Transaction {
   principal = ''
   producer = nobody
   previous = nobody
+  /** The current producer started at this epoch or earlier. It isn't stored. */
+  startEpoch = 0
   timeoutMs = 0
   state: Stored['state'] = 'idle'
   serial = 0
@@ -182,7 +184,10 @@ export class Transaction {
     const found = reader.i16()
     if (found !== version) throw tooNew(`a record in version ${found}`)
     const fields = stored.read(reader)
-    return Object.assign(new Transaction(id), fields, { partitionIds: new Set(fields.partitionIds) })
+    return Object.assign(new Transaction(id), fields, {
+      partitionIds: new Set(fields.partitionIds),
+      startEpoch: fields.producer.epoch,
+    })
   }
 }
 

@@ -5,6 +5,7 @@
  * A transactional id maps to a partition by its hash, as in Kafka. Its producer ids modulo the partition count give
  * that partition's number, so a batch alone identifies the coordinator that must confirm it.
  */
+import { Grant } from '#core/coordinators/common/grant.js'
 import { groupPartitionOf } from '#core/coordinators/common/group-partition.js'
 import { decode, encode } from '#core/coordinators/common/shapes.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
@@ -17,12 +18,15 @@ import {
   type Answered,
   type Asked,
   type MessageName,
+  newUnlessOvertaken,
   transactionMessages,
 } from '#core/coordinators/transaction/messages.js'
 import { checkTransactionalId, refusals } from '#core/coordinators/transaction/refusals.js'
 import type { ProducerEpoch } from '#core/coordinators/transaction/transaction.js'
 
 export const transactionTopic = '__transaction_state'
+/** Node.js reports the end of a connection a few turns after its last bytes, even if both have long arrived. */
+const turnsToSeeClose = 8
 
 /** Sends an encoded message to the coordinator of a partition. */
 export type SendToCoordinator = (
@@ -69,9 +73,24 @@ export class TransactionProxy {
   }
 
   init(caller: CoordinatorCaller, asked: Omit<Asked<'init'>, 'spareProducerId'>): Promise<ProducerEpoch> {
-    return this.withSpareId(asked.id, (partitionId, spareProducerId) =>
-      this.ask(caller, partitionId, 'init', { ...asked, spareProducerId }),
-    )
+    let producer: ProducerEpoch | undefined = asked.producerId < 0 ? undefined : asked
+    return this.withSpareId(asked.id, async (partitionId, spareProducerId) => {
+      producer ??= await this.newProducer(caller, partitionId, asked.id)
+      return this.ask(caller, partitionId, 'init', { ...asked, ...producer, spareProducerId })
+    })
+  }
+
+  /**
+   * A client that leaves a stalled broker starts its producer through another, and the abandoned request must not fence
+   * that producer. So a request replaces only a producer that had started while its client was still connected.
+   */
+  private async newProducer(caller: CoordinatorCaller, partitionId: number, id: string): Promise<ProducerEpoch> {
+    const filter = { id, producerId: -1, visible: Grant.all, onlyUnfinished: false }
+    const { transactions } = await this.ask(caller, partitionId, 'describe', filter)
+    for (let turn = 0; turn < turnsToSeeClose; turn++)
+      await new Promise<void>((resolve) => this.context.loop.nextTurn(resolve))
+    if (caller.isClosed) throw new StreamBusError('NETWORK_EXCEPTION', 'the client left before its producer started')
+    return { producerId: newUnlessOvertaken, epoch: transactions[0]?.epoch ?? -1 }
   }
 
   end(caller: CoordinatorCaller, asked: Omit<Asked<'end'>, 'spareProducerId'>): Promise<ProducerEpoch> {

@@ -70,6 +70,8 @@ export class SimulatedMain {
     // Transactions use nothing else of it.
     this.services = new BaseServices({
       ...parts,
+      // Only the router's turns are left to `step`.
+      loop: { ...loop, nextTurn: (task: () => void) => queueMicrotask(task) },
       router: this.router,
       cluster: access,
     } as unknown as BaseOperationContext)

@@ -14,6 +14,7 @@ import {
   type Answered,
   type Asked,
   type MessageName,
+  newUnlessOvertaken,
   transactionMessages,
 } from '#core/coordinators/transaction/messages.js'
 import { TransactionBudget } from '#core/coordinators/transaction/transaction-budget.js'
@@ -122,6 +123,8 @@ function withRoomForOneIdleId(): Fixture {
   return fixture
 }
 
+const newSince = (epoch: number) => ({ producerId: newUnlessOvertaken, epoch })
+
 function refusalOf(act: () => unknown): string {
   try {
     act()
@@ -154,6 +157,25 @@ describe('the coordinator of transactions', () => {
       'INVALID_PRODUCER_ID_MAPPING',
       'none',
     ])
+  })
+
+  it('refuses a start that another has overtaken, also after a restart', () => {
+    for (const seen of [-1, 0]) {
+      const producer = one.init('a', newSince(seen))
+      expect(refusalOf(() => one.init('a', newSince(seen)))).to.equal('CONCURRENT_TRANSACTIONS')
+      expect(refusalOf(() => one.join(producer))).to.equal('none')
+    }
+    one.restart()
+    expect(refusalOf(() => one.init('a', newSince(0)))).to.equal('CONCURRENT_TRANSACTIONS')
+    expect(one.init('a', newSince(1)).epoch).to.equal(2)
+  })
+
+  it('replaces a producer that has only gone on working, also once its epochs have run out', () => {
+    const busy = one.end('a', one.init('a'))
+    let producer = one.init('a', newSince(0))
+    expect(refusalOf(() => one.join(busy))).to.equal('PRODUCER_FENCED')
+    while (producer.epoch > 0) producer = one.end('a', producer, false)
+    expect(one.init('a', newSince(0))).to.deep.equal({ ...producer, epoch: 1 })
   })
 
   it('answers a repeated end as before, and refuses the opposite', () => {
