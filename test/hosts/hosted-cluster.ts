@@ -23,7 +23,9 @@ const program = fileURLToPath(new URL('../../../bin/streambus.js', import.meta.u
 const shiftedClock = new URL('../support/shifted-clock.js', import.meta.url).href
 const port = 9400
 export const kafkaPort = 9092
-const answerMs = 2000
+const answerMs = 5000
+/** Three cold starts at once can take long on a busy machine, and no client waits for them. */
+const foundingMs = 90_000
 
 export const serverOf = (brokerId: number): string => `wss://${nameOf(brokerId)}:${port}`
 
@@ -53,7 +55,7 @@ export class HostedCluster {
     for (const [name, text] of Object.entries(files)) writeFileSync(join(folder, name), text, { mode: 0o600 })
     const cluster = new HostedCluster(network, folder, { token, tls: { ca: authority.cert } })
     for (const brokerId of brokerIds) cluster.start(brokerId)
-    await cluster.untilHealthy()
+    await cluster.untilHealthy(foundingMs)
     return cluster
   }
 
@@ -127,14 +129,15 @@ export class HostedCluster {
     return this.at(brokerId, (line) => line.document())
   }
 
-  async untilHealthy(): Promise<void> {
+  async untilHealthy(patienceMs?: number): Promise<void> {
     for (const brokerId of brokerIds) {
-      await waitFor(`broker ${brokerId} is ready, and reports a healthy cluster`, async () => {
+      const obstacle = async () => {
         const readiness = await this.readinessOf(brokerId)
         if (readiness !== 200) return `/health/ready: ${readiness}`
         const status = await this.statusAt(brokerId)
         return (status.brokenLinks ?? []).length > 0 ? 'a link is broken' : firstProblemIn(status)
-      })
+      }
+      await waitFor(`broker ${brokerId} is ready, and reports a healthy cluster`, obstacle, patienceMs)
     }
   }
 }

@@ -5,12 +5,13 @@
 import { setTimeout as delay } from 'node:timers/promises'
 
 /** Below a client's `requestTimeoutMs`: progress that comes only by that timeout must fail the test. */
-const patienceMs = 25_000
+const progressMs = 25_000
 
 /** `obstacle` returns what is still wrong, or undefined. A rejection counts as something wrong. */
 export async function waitFor(
   what: string,
   obstacle: () => string | undefined | Promise<string | undefined>,
+  patienceMs = progressMs,
 ): Promise<void> {
   const endMs = performance.now() + patienceMs
   for (;;) {
