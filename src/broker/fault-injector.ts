@@ -65,8 +65,8 @@ export class FaultInjector {
     if (problem !== undefined) throw invalid(problem)
     this.disturb(fault, peers)
     this.host.log.warn(`chaos: this broker ${faultTable[kind].text}${durationMs > 0 ? ` for ${durationMs} ms` : ''}`)
-    if (kind === 'kill') return this.after(kind, answerMs, die)
-    if (kind === 'freeze') return this.after(kind, answerMs, () => this.freeze(fault))
+    if (kind === 'kill') return this.afterAnswer(kind, die)
+    if (kind === 'freeze') return this.afterAnswer(kind, () => this.freeze(fault))
     this.board.begin(fault)
     if (kind === 'clock-jump') {
       keepTrueTime(trueNow)
@@ -88,6 +88,14 @@ export class FaultInjector {
   private after(kind: FaultKind, delayMs: number, act: () => void): void {
     clearTimeout(this.timers.get(kind))
     this.timers.set(kind, setTimeout(act, delayMs).unref())
+  }
+
+  /** The response is sent in the next turn. On a busy machine, a timer alone can fire before that. */
+  private afterAnswer(kind: FaultKind, act: () => void): void {
+    const wait = (): void => {
+      if (this.timers.has(kind)) this.after(kind, answerMs, act)
+    }
+    this.after(kind, 0, () => setImmediate(wait))
   }
 
   private disturb({ kind, durationMs, amountMs }: Fault, peers: readonly number[]): void {

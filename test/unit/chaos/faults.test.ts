@@ -3,6 +3,7 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
+import { setImmediate as nextTurn } from 'node:timers/promises'
 import { createFaultMemory, FaultBoard } from '#core/base/chaos/fault-board.js'
 import { type InjectFaultRequest, writeInjectFaultRequest } from '#core/wire/protocol/codecs.generated.js'
 import { TokenTable } from '#core/frontend/auth/token-table.js'
@@ -13,6 +14,7 @@ import { ClockJumpDetector, distrustMs } from '#workers/shared/clock-jump-detect
 import { type Disk, systemErrorCode } from '#workers/shared/disk.js'
 import { faultyDisk } from '#workers/shared/injected-faults.js'
 import { GatewayFixture } from '../../support/gateway-fixture.js'
+import { until } from '../../support/until.js'
 
 const request: InjectFaultRequest = { brokerId: 0, kind: 'cut-off', durationMs: 60_000, amountMs: 0, peers: [] }
 const soundDisk = { write: () => undefined, freeBytes: () => 1000 } as unknown as Disk
@@ -84,6 +86,18 @@ describe('injected faults', () => {
     nowNs = 1_000_000n
     expect(full.freeBytes('.')).to.equal(1000)
     expect(write(full)).not.to.throw()
+  })
+
+  it('stop main only after the turn that sends the answer, however late that comes', async () => {
+    const warnings: string[] = []
+    const log = { ...silentLog, warn: (text: string) => void warnings.push(text) }
+    injector = new FaultInjector({ brokerId: 0, log, brokerIds: () => [0], disturb() {}, fatal() {} })
+    await nextTurn()
+    inject({ kind: 'freeze', durationMs: 1 })
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 50)
+    await nextTurn()
+    expect(warnings).not.to.include('chaos: freeze is over')
+    await until(() => warnings.includes('chaos: freeze is over'))
   })
 
   it('end although main never runs', () => {
