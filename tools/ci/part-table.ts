@@ -10,7 +10,8 @@ import { commitSeed } from './commit-seed.js'
  * - `computing`: owns its clock and has no time limit.
  * - `waiting`: starts brokers and mostly waits for them. Its bounds are whole seconds.
  * - `busy`: keeps the processors busy, and tolerates a slow machine.
- * - `timed`: has bounds on latency or speed, so it runs after all others, alone.
+ * - `timed`: has bounds on latency or speed, such as the default timeouts of clients, so it runs after all others,
+ *   alone. Where Linux shares the processors by session, one broker of a local cluster gets as much as all steps.
  */
 export type Load = 'first' | 'computing' | 'waiting' | 'busy' | 'timed'
 
@@ -84,7 +85,7 @@ function sdkPart(name: (typeof languages)[number] | 'together'): Part {
     job: `sdk-${name}`,
     when: 'occasional',
     paths,
-    steps: { busy: [`npm run test:sdk -- --fgrep "(${name})"`] },
+    steps: { timed: [`npm run test:sdk -- --fgrep "(${name})"`] },
   }
 }
 
@@ -305,7 +306,7 @@ export const parts: readonly Part[] = [
     job: 'ecosystem',
     when: 'ordinary',
     paths: [...product, ...mocha, ...helpers, ...grpcApi],
-    steps: { busy: [`npm run test:sdk -- --fgrep "(${languages[commitSeed % languages.length]}) behaviour"`] },
+    steps: { timed: [`npm run test:sdk -- --fgrep "(${languages[commitSeed % languages.length]}) behaviour"`] },
   },
   {
     name: 'tracing',
@@ -431,7 +432,7 @@ export const parts: readonly Part[] = [
     job: 'cluster',
     when: 'ordinary',
     paths: [...product, ...helpers, 'test/hosts/', 'test/kafka/'],
-    steps: { busy: ['npm run test:hosts -- --short'] },
+    steps: { timed: ['npm run test:hosts -- --short'] },
   },
   {
     name: 'streams',
