@@ -60,7 +60,8 @@ export class Regions {
       throw refusal(
         `${archives.at('peer').url} ${state}`,
         'Check peerArchiveUrl. If the primary runs and has lost only its archive, `streambus --server OTHER_REGION ' +
-          'backup status` says what to do. If its brokers are lost too, run `streambus region promote --force` here',
+          'backup status` says what to do once its next backup has failed. If its brokers are lost too, run ' +
+          '`streambus region promote --force` here',
       )
     }
     if (await fenceIfNeeded(host, archives, peer)) this.rounds.runSoon()

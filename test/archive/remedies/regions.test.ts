@@ -241,11 +241,9 @@ describe('the remedies of regions', () => {
     await pair()
     loseArchive('eu')
     await eu.write('orders', 10, 5)
-    const ofPrimary = await follow('has lost only its archive', await status(us, 'lost only its'), at(eu, failing))
-    await follow(
-      'If the archive is lost',
-      ofPrimary.text.includes('start-over') ? ofPrimary : await typeUntil(eu, 'backup status', 'start-over'),
-    )
+    const ofStandby = await status(us, 'once its next backup has failed')
+    await eu.problem(/is empty, but/)
+    await follow('If the archive is lost', await follow('has lost only its archive', ofStandby, at(eu, failing)))
     await expectPair(eu, us, range(15))
     await follow('has points of its own', await type(eu, 'backup forget --before 0s --yes'), at(us))
     loseArchive('us')
@@ -389,7 +387,8 @@ describe('the remedies of regions', () => {
 
   it('call off a switch that the standby refuses, or leaves unanswered', async () => {
     const asRoot = { env: { STREAMBUS_TOKEN: rootToken } }
-    eu = await stage.start('eu', { ...urlsOf('eu'), ...withRoot }, rootToken)
+    // After three of these intervals, a standby that is merely slow counts as silent.
+    eu = await stage.start('eu', { ...urlsOf('eu'), ...withRoot, archiveIntervalMs: 3000 }, rootToken)
     us = await start('us')
     await filled(eu, 'orders', 10, { 'retention.ms': '-1' })
     const value = JSON.stringify([{ issuer: `http://127.0.0.1:${await freePort()}`, audience: 'streambus' }])
