@@ -25,6 +25,8 @@ export function mistakeIn(
     const [, name, value] = /^--?([^=]+)(=.*)?$/s.exec(word) ?? []
     if (name === undefined || switches.includes(name)) continue
     if (!mocha.isMochaFlag(name)) return `there is no option ${word}; use --times, or one of \`npx mocha --help\``
+    if (name === 'reporter' || name === 'R')
+      return `${word} would replace the reporter that counts the tests; leave it out`
     if (value === undefined) left.shift()
   }
   return undefined

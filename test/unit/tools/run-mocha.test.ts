@@ -82,4 +82,9 @@ describe('the command line of npm test', () => {
     const known = ['--fgrep', '--saved', '--invert', '-b', '--timeout=5', '--no-diff', '-g', '-1']
     expect(mistakeIn(['test/unit/journal'], known, hasTests)).to.equal(undefined)
   })
+
+  it('refuses another reporter, with which no test would be counted', () => {
+    for (const args of [['--reporter', 'spec'], ['--reporter=spec'], ['-R', 'spec']])
+      expect(mistakeIn([], args, hasTests)).to.contain(`${args[0]} would replace the reporter`)
+  })
 })
