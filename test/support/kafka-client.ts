@@ -8,7 +8,7 @@ import { type ConnectionOptions, connect as connectTls } from 'node:tls'
 import { KafkaReader, KafkaWriter, zeroUuid } from '#core/wire/kafka/kafka-wire.js'
 import * as kafka from '#core/wire/kafka/messages.generated.js'
 import { apiTable } from '#workers/kafka/api-table.js'
-import { FrameDecoder } from '#workers/kafka/frame-decoder.js'
+import { FrameDecoder } from '#workers/shared/kafka-lane/frame-decoder.js'
 
 type Codecs = typeof kafka
 export type ApiName = {

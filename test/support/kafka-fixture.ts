@@ -34,6 +34,9 @@ export class KafkaFixture {
   /** With the audit log, as JSON. */
   readonly logs: string[]
 
+  /** For `metric`, if the broker has tokens. */
+  token: string | undefined
+
   private constructor(broker: Broker, logs: string[]) {
     this.broker = broker
     this.logs = logs
@@ -54,7 +57,8 @@ export class KafkaFixture {
 
   /** `name`: with its labels. */
   async metric(name: string): Promise<number> {
-    const text = await (await fetch(`http://127.0.0.1:${this.broker.port}/metrics`)).text()
+    const headers = this.token === undefined ? {} : { authorization: `Bearer ${this.token}` }
+    const text = await (await fetch(`http://127.0.0.1:${this.broker.port}/metrics`, { headers })).text()
     return Number(text.split(`\nstreambus_${name} `)[1]?.split('\n')[0])
   }
 }

@@ -4,34 +4,27 @@
  */
 import { errorNameOf, errorTable } from '#core/base/errors/error-table.js'
 import type { Principal } from '#core/frontend/auth/principal.js'
-import type { ProducedBatch, ProduceOutcome, ProduceOwner } from '#core/frontend/shards/produce-target.js'
+import type { ProducedBatch } from '#core/frontend/shards/produce-target.js'
 import { errorCodeIn } from '#core/storage/log/batch-refusal.js'
 import { BatchLayout } from '#core/storage/log/record-batch.js'
-import { anySequenceAcks } from '#core/threads/mailbox/shard-frames.js'
 import { isTransactional } from '#core/frontend/transactions/transactional-writes.js'
+import type { RefusedStart } from '../shared/kafka-lane/loan-rest.js'
+import type { ProducerStart } from '../shared/kafka-lane/producer-starts.js'
+import { SentBatches } from '../shared/kafka-lane/sent-batches.js'
 import type { KafkaBroker, KafkaCaller } from './api.js'
-import { ProducerStarts, type ProducerStart } from './producer-starts.js'
 import { codeInProduce } from './transactions/codes.js'
 import type { Account } from '#core/frontend/fair/account.js'
-
-type OnOutcome = (outcome: ProduceOutcome) => void
 
 /** From this version of Produce on, a write adds its partition to the transaction (KIP-890). */
 const firstVersionThatAdds = 12
 
-export class BatchesInFlight implements ProduceOwner {
-  sizeBytes = 0
+export class BatchesInFlight extends SentBatches {
   private readonly broker: KafkaBroker
   private readonly caller: KafkaCaller
-  private readonly waiting = new Map<
-    number,
-    { readonly onOutcome: OnOutcome; readonly start: ProducerStart | undefined }
-  >()
-  private nextToken = 0
-  private readonly starts = new ProducerStarts()
   private readonly nowMs: () => number
 
   constructor(broker: KafkaBroker, caller: KafkaCaller, nowMs = () => performance.now()) {
+    super()
     this.nowMs = nowMs
     this.broker = broker
     this.caller = caller
@@ -45,49 +38,50 @@ export class BatchesInFlight implements ProduceOwner {
     return this.caller.principal
   }
 
-  /** Shards answer every batch, even with acks=0: that bounds what is in flight, and shows failures. */
-  send(partitionId: number, bytes: Uint8Array, onOutcome: OnOutcome, version = 0): void {
-    const token = this.nextToken++
-    const batch = { token, partitionId, acks: -1, bytes, start: 0, length: bytes.length, startedMs: 0 }
+  /** Whether a later batch may have to follow an earlier one. Only this thread would know. */
+  get restrictsStarts(): boolean {
+    return this.starts.restricts(this.nowMs())
+  }
+
+  protected beginStart(batch: ProducedBatch, version: number): ProducerStart | undefined {
     // A producer that bumps its epoch for each transaction must start it with sequence 0, in Kafka too.
     const mustStartAtZero = version >= firstVersionThatAdds && isTransactional(batch)
-    const start = mustStartAtZero ? undefined : this.starts.begin(partitionId, bytes, this.nowMs())
-    if (start !== undefined) batch.acks = anySequenceAcks
-    this.waiting.set(token, { onOutcome, start })
-    this.sizeBytes += bytes.length
-    const code = isTransactional(batch) ? this.confirmAndPass(batch, version) : this.pass(batch)
-    if (code !== 0) this.produced({ ...batch, code, baseOffset: -1, logStartOffset: -1, batchBytes: bytes.length })
+    return mustStartAtZero ? undefined : this.starts.begin(batch, this.nowMs())
+  }
+
+  protected pass(batch: ProducedBatch, version: number): number {
+    return isTransactional(batch) ? this.confirmAndPass(batch, version) : this.passConfirmed(batch)
   }
 
   private confirmAndPass(batch: ProducedBatch, version: number): number {
     const addsPartitions = version >= firstVersionThatAdds
-    const writer = { caller: this.caller, owner: this, addsPartitions, send: (one: ProducedBatch) => this.pass(one) }
+    const send = (one: ProducedBatch): number => this.passConfirmed(one)
+    const writer = { caller: this.caller, owner: this, addsPartitions, send }
     return this.broker.services.transactionalWrites.produce(writer, batch)
   }
 
-  private pass(batch: ProducedBatch): number {
+  private passConfirmed(batch: ProducedBatch): number {
     const { packed, context } = this.broker.services
     const { proxy } = context.router.shardFor(batch.partitionId)
     return packed.concerns(this, batch) ? packed.produce(proxy, this, batch) : proxy.produce(this, batch)
   }
 
-  produced(outcome: ProduceOutcome): void {
-    const { onOutcome, start } = this.waiting.get(outcome.token)!
-    if (start !== undefined && isRetried(outcome.code)) this.starts.awaitRetry(start, this.nowMs())
-    else if (start !== undefined) this.starts.end(start)
-    this.waiting.delete(outcome.token)
-    this.sizeBytes -= outcome.batchBytes
-    onOutcome(outcome)
+  protected startRefused(start: ProducerStart, code: number): void {
+    const { retriable } = errorTable[errorNameOf(codeInProduce(errorCodeIn(code), firstVersionThatAdds))]
+    if (retriable) this.starts.awaitRetry(start, this.nowMs())
+    else this.starts.end(start)
+  }
+
+  /** Call it for a batch that was refused while a shard had the socket. */
+  adopt({ start, code }: RefusedStart): void {
+    this.starts.add(start)
+    this.startRefused(start, code)
   }
 
   /** Call it when a producer's first batch is refused before it reaches a shard. */
   startFailed(): void {
     this.starts.awaitFirstBatch(this.nowMs())
   }
-}
-
-function isRetried(answer: number): boolean {
-  return answer !== 0 && errorTable[errorNameOf(codeInProduce(errorCodeIn(answer), firstVersionThatAdds))].retriable
 }
 
 export function isFirstOfProducer(batch: Uint8Array): boolean {

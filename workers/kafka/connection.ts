@@ -21,10 +21,14 @@ import { BatchesInFlight } from './batches-in-flight.js'
 import { bareFrame, readRequest, type RequestHead, writeResponse } from './envelope.js'
 import type { FetchSession } from './fetching/fetch-session.js'
 import { ReadAhead } from './fetching/read-ahead.js'
-import { FrameDecoder } from './frame-decoder.js'
-import type { CloseReason } from './kafka-metrics.js'
+import { FrameDecoder } from '../shared/kafka-lane/frame-decoder.js'
+import type { CloseReason } from '../shared/kafka-lane/kafka-metrics.js'
 import type { KafkaThread } from './kafka-thread.js'
 import { KafkaQuota } from './kafka-quota.js'
+import { joinResponses, type LaneResponse } from '../shared/kafka-lane/lane-response.js'
+import type { LoanRest } from '../shared/kafka-lane/loan-rest.js'
+import { ConnectionLane } from './lane/connection-lane.js'
+import type { Loan } from './lane/loan.js'
 import { Login } from './login.js'
 import { RequestClock } from './request-clock.js'
 import type { Origin } from './servers.js'
@@ -36,6 +40,8 @@ interface Pending {
   /** Roughly the memory that the request uses until it is answered. */
   weightBytes: number
   response: readonly Uint8Array[] | undefined
+  /** Stands for `response` on the lane, unless a batch is refused. */
+  onLane: LaneResponse | undefined
 }
 
 /** The memory of the objects for one element of a request and its response. */
@@ -53,6 +59,9 @@ const leaderlessWithRecordsMs = 10_000
 /** How much of the client id is shown in connection lists. */
 const listedCharacters = 200
 const noSubscriptions: ListedConnection['subscriptions'] = new Map()
+const noBlocks: Block[] = []
+/** The lane's responses that leave in the next write. */
+const joinable: LaneResponse[] = []
 
 let lastConnectionId = 0
 
@@ -94,6 +103,9 @@ export class KafkaConnection implements KafkaCaller, Connection {
   /** The client left while a quota held it. Only acks=0 goes on: writes could land after a newer connection's. */
   private isAbandoned = false
   private movesRecords = false
+  private lane: ConnectionLane | undefined
+  /** Set while a shard has the socket, or is about to get it. No request starts here meanwhile. */
+  private loan: Loan | undefined
 
   constructor(broker: KafkaThread, socket: Socket, origin: Origin) {
     this.broker = broker
@@ -139,7 +151,7 @@ export class KafkaConnection implements KafkaCaller, Connection {
   }
 
   get isProducing(): boolean {
-    return this.pending[0]?.isProduce === true
+    return this.pending[0]?.isProduce === true || this.loan !== undefined
   }
 
   /** The bytes of received requests that haven't started. */
@@ -149,7 +161,7 @@ export class KafkaConnection implements KafkaCaller, Connection {
 
   /** Whether the broker is delaying the connection's next request, so that the client isn't to blame. */
   get isKeptWaiting(): boolean {
-    return this.pending.length > 0 || this.isInLine
+    return this.pending.length > 0 || this.loan !== undefined || this.isInLine
   }
 
   private get isInLine(): boolean {
@@ -208,6 +220,7 @@ export class KafkaConnection implements KafkaCaller, Connection {
 
   private receive(chunk: Uint8Array): void {
     if (this.isClosed) return
+    if (this.loan?.isLent === true) return this.dropFor(new Error('a socket was read while a shard had it'))
     if (this.heldBytes === 0) this.progressMs = performance.now()
     this.broker.metrics.received(chunk.length)
     this.traffic.receivedBytes += chunk.length
@@ -220,6 +233,7 @@ export class KafkaConnection implements KafkaCaller, Connection {
   advance(): void {
     if (this.isClosed) return
     const { frames, socket } = this
+    if (this.loan?.isDraining === false) return frames.keep()
     try {
       const isHeldUp = this.startRequests()
       if (isHeldUp || (frames.hasHead && frames.nextLength > fixedLimits.kafkaRequestBytes)) this.clock.stop()
@@ -256,15 +270,71 @@ export class KafkaConnection implements KafkaCaller, Connection {
       if (!frames.hasFrame) return frames.nextLength > fixedLimits.kafkaRequestBytes && !largeRequests.mayArrive(this)
       if (!this.hasTurn()) return true
       largeRequests.delete(this)
-      const pending: Pending = { isProduce, blocks: [], weightBytes: 0, response: undefined }
-      this.pending.push(pending)
-      // Only Produce is done with its bytes when it has started.
-      const frame = isProduce ? frames.takeFrame() : frames.takeFrame().slice()
-      if (login.expectsBareFrame) this.awaitResponse(pending, login.step(frame).then(bareFrame))
-      else this.start(pending, frame)
-      this.broker.router.turns.reserve(transportMs + frame.length * receiveMsPerByte)
+      const { nextLength } = frames
+      if (!isProduce || !this.startOnLane()) this.startInHandler(isProduce)
+      this.broker.router.turns.reserve(transportMs + nextLength * receiveMsPerByte)
     }
     return false
+  }
+
+  private startInHandler(isProduce: boolean): void {
+    const { frames, login } = this
+    const pending: Pending = { isProduce, blocks: [], weightBytes: 0, response: undefined, onLane: undefined }
+    this.pending.push(pending)
+    this.lane?.interrupt()
+    // Only Produce is done with its bytes when it has started.
+    const frame = isProduce ? frames.takeFrame() : frames.takeFrame().slice()
+    if (login.expectsBareFrame) this.awaitResponse(pending, login.step(frame).then(bareFrame))
+    else this.start(pending, frame)
+  }
+
+  /** Returns false if the Produce needs its handler. */
+  private startOnLane(): boolean {
+    const { broker, frames, socket } = this
+    if (!broker.config.produceLane || this.isAbandoned) return false
+    this.lane ??= new ConnectionLane({ broker, connection: this, socket, frames })
+    if (!this.lane.scan()) return false
+    const { lane } = broker
+    const nowMs = performance.now()
+    const weightBytes = (lane.topicCount + lane.batchCount + 1) * elementBytes
+    this.pending.push({ isProduce: true, blocks: noBlocks, weightBytes, response: undefined, onLane: lane.response })
+    this.pendingBytes += weightBytes
+    this.movesRecords = true
+    this.lastRequest = produceMessage.name
+    this.quota?.spend('produce', frames.nextLength)
+    frames.start = frames.nextEnd
+    this.traffic.writtenRecords += lane.send(frames.bytes, this.batches, this, nowMs)
+    if (!this.hasClientLeft) this.loan = this.lane.sent(nowMs)
+    return true
+  }
+
+  /** See ResponseListener. */
+  completed(response: LaneResponse): void {
+    this.broker.metrics.served(produceMessage.name, performance.now() - response.startedMs)
+    if (!this.isClosed) response.setThrottleTime(this.quota?.throttleTimeMs(produceMessage.key) ?? 0)
+    if (response.refused !== undefined) this.explain(response)
+    this.flushSoon()
+  }
+
+  private explain(draft: LaneResponse): void {
+    this.broker.router.turns.enter(this.account, 'kafka')
+    const response = this.lane!.finish(draft)
+    const pending = this.pending.find(({ onLane }) => onLane === draft)
+    if (pending === undefined) return
+    pending.response = response
+    pending.onLane = undefined
+  }
+
+  /** Continues after a loan. Without `rest`, the socket never left. */
+  resume(rest?: LoanRest): void {
+    this.loan = undefined
+    if (this.isClosed) return
+    if (rest !== undefined) {
+      for (const start of rest.refusedStarts) this.batches.adopt(start)
+      this.write(rest.unsent.flatMap((draft) => this.lane!.finish(draft)))
+      this.frames.push(rest.received)
+    }
+    this.advance()
   }
 
   /** If it returns false, the thread's gate advances the connection later. */
@@ -296,7 +366,7 @@ export class KafkaConnection implements KafkaCaller, Connection {
   private mayStart(isProduce: boolean): boolean {
     const { config, bufferBudget, isStopping } = this.broker
     const { length } = this.pending
-    if (isStopping || this.socket.writableLength > maxUnsentBytes) return false
+    if (isStopping || this.loan !== undefined || this.socket.writableLength > maxUnsentBytes) return false
     if (length > 0) {
       if (!isProduce || !this.isProducing) return false
       if (length >= Math.min(maxPending, config.maxInFlightRequestsPerConnection)) return false
@@ -333,9 +403,7 @@ export class KafkaConnection implements KafkaCaller, Connection {
     const onResponse = (parts: Uint8Array[]): void => {
       pending.response = parts
       this.onAbort = undefined
-      // The acknowledgements of one commit are sent in one write.
-      if (!this.isFlushDue) process.nextTick(() => this.flush())
-      this.isFlushDue = true
+      this.flushSoon()
     }
     response.then(onResponse, (error: unknown) => this.dropFor(error))
   }
@@ -348,19 +416,31 @@ export class KafkaConnection implements KafkaCaller, Connection {
     this.countMemory()
   }
 
-  private flush(): void {
+  /** The acknowledgements of one commit are sent in one write. */
+  private flushSoon(): void {
+    if (!this.isFlushDue) process.nextTick(this.flush)
+    this.isFlushDue = true
+  }
+
+  private readonly flush = (): void => {
+    const { pending, socket } = this
     this.isFlushDue = false
-    this.socket.cork()
-    while (this.pending[0]?.response !== undefined) this.write(this.pending.shift()!)
-    this.socket.uncork()
+    socket.cork()
+    while (pending[0]?.response !== undefined || pending[0]?.onLane?.isComplete === true) {
+      const { response, onLane, blocks, weightBytes } = pending.shift()!
+      this.pendingBytes -= weightBytes
+      if (onLane === undefined) this.write(response!, blocks)
+      else joinable.push(onLane)
+      if (joinable.length > 0 && pending[0]?.onLane?.isComplete !== true) this.write([joinResponses(joinable)])
+    }
+    socket.uncork()
     if (this.login.failure !== undefined) this.drop('access', this.login.failure)
     this.progressed()
   }
 
   /** The socket may read the blocks until it calls back, so they are released only then. */
-  private write({ response = [], blocks, weightBytes }: Pending): void {
+  private write(response: readonly Uint8Array[], blocks: readonly Block[] = noBlocks): void {
     const { router, metrics } = this.broker
-    this.pendingBytes -= weightBytes
     if (!this.socket.writable) return
     const onSent = (error?: Error | null): void => {
       if (error || this.isClosed) return
@@ -379,6 +459,11 @@ export class KafkaConnection implements KafkaCaller, Connection {
   private progressed(): void {
     this.progressMs = performance.now()
     this.countMemory()
+    if (this.loan?.isDraining === true && this.pending.length === 0) {
+      if (this.socket.writableLength === 0) return this.loan.drained()
+      // A client that doesn't read stays here.
+      this.loan = undefined
+    }
     if (this.isAdvanceDue || !this.frames.hasHead) return
     this.isAdvanceDue = true
     setImmediate(() => {
@@ -387,16 +472,18 @@ export class KafkaConnection implements KafkaCaller, Connection {
     })
   }
 
-  private countMemory(): void {
+  countMemory(): void {
     const before = this.heldBytes
-    const { frames, pendingBytes, readAhead, socket } = this
-    this.heldBytes = this.isClosed ? 0 : frames.sizeBytes + pendingBytes + readAhead.sizeBytes + socket.writableLength
+    const { frames, pendingBytes, readAhead, socket, loan } = this
+    const ownBytes = frames.sizeBytes + pendingBytes + readAhead.sizeBytes + socket.writableLength
+    this.heldBytes = this.isClosed ? 0 : ownBytes + (loan?.heldBytes ?? 0)
     this.broker.bufferBudget.add(this.heldBytes - before)
   }
 
   /** Called once a second, and when the tokens have changed. */
   review(nowMs: number): void {
     this.login.review(nowMs)
+    this.loan?.review()
     this.traffic.refresh(nowMs)
     this.readAhead.review(nowMs)
     if (this.isInLine) this.progressMs = nowMs
@@ -432,6 +519,7 @@ export class KafkaConnection implements KafkaCaller, Connection {
   close(): void {
     if (this.isClosed) return
     this.isClosed = true
+    this.loan?.close()
     this.socket.destroy()
     this.frames.clear()
     this.ownQuota?.close()

@@ -66,7 +66,11 @@ export class KafkaQuota extends ClientQuota {
   }
 
   withThrottleTime({ api: { message } }: RequestHead, response: unknown): unknown {
-    const { key } = message
+    const throttleTimeMs = this.throttleTimeMs(message.key)
+    return throttleTimeMs === 0 ? response : { ...(response as object), throttleTimeMs }
+  }
+
+  throttleTimeMs(key: number): number {
     const { rates } = this
     const own = key === produceKey ? rates.producer_byte_rate : undefined
     const read = key === kafka.fetchMessage.key ? rates.consumer_byte_rate : undefined
@@ -75,7 +79,6 @@ export class KafkaQuota extends ClientQuota {
       ...[own ?? read ?? mutation, rates.request_percentage].map((one) => one?.bucket.debtMs() ?? 0),
     )
     // A producer's next request would wait in the socket instead, where it can time out.
-    const throttleTimeMs = Math.ceil(Math.min(debtMs, own === undefined ? maxPauseMs : 60_000))
-    return throttleTimeMs === 0 || neverHeld.has(key) ? response : { ...(response as object), throttleTimeMs }
+    return neverHeld.has(key) ? 0 : Math.ceil(Math.min(debtMs, own === undefined ? maxPauseMs : 60_000))
   }
 }

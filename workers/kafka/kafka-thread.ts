@@ -9,6 +9,7 @@ import { advertisedAddresses } from '#core/frontend/workers/advertised.js'
 import type { FrontEndTls } from '#core/frontend/workers/front-end-messages.js'
 import type { KafkaListening, KafkaSettings } from '#core/frontend/workers/kafka-messages.js'
 import type { PartitionPlace } from '#core/cluster/metadata/metadata-image.js'
+import type { LoanEnd } from '#core/threads/mailbox/socket-loans.js'
 import { FrontEndThread } from '../shared/front-end/front-end-thread.js'
 import type { MainPort } from '../shared/front-end/main-port.js'
 import type { KafkaBroker, KafkaCaller, KafkaNode } from './api.js'
@@ -17,7 +18,9 @@ import { KafkaConnection } from './connection.js'
 import { Credentials } from './credentials.js'
 import { PartitionWatch } from './fetching/partition-watch.js'
 import { KafkaCluster } from './kafka-cluster.js'
-import { KafkaMetrics } from './kafka-metrics.js'
+import { KafkaMetrics } from '../shared/kafka-lane/kafka-metrics.js'
+import { ProduceLane } from '../shared/kafka-lane/produce-lane.js'
+import { SocketLender } from './lane/socket-lender.js'
 import { BufferBudget } from './buffer-budget.js'
 import { Servers } from './servers.js'
 
@@ -27,6 +30,8 @@ export class KafkaThread extends FrontEndThread<KafkaConnection, KafkaCluster, K
   readonly commitConnections = new CommitConnections()
   readonly bufferBudget: BufferBudget
   readonly watch: PartitionWatch
+  readonly lane = new ProduceLane()
+  readonly lender: SocketLender
   private readonly servers: Servers
 
   constructor(settings: KafkaSettings, main: MainPort) {
@@ -47,6 +52,7 @@ export class KafkaThread extends FrontEndThread<KafkaConnection, KafkaCluster, K
     this.settings = settings
     this.bufferBudget = new BufferBudget(config, this.services, this.connections.all)
     this.watch = new PartitionWatch(this.router)
+    this.lender = new SocketLender(this, main)
     this.servers = new Servers({
       host: config.host,
       tls: settings.tls,
@@ -71,6 +77,11 @@ export class KafkaThread extends FrontEndThread<KafkaConnection, KafkaCluster, K
 
   protected stopListening(): void {
     this.servers.close()
+    this.lender.review()
+  }
+
+  protected override loanEnded(message: LoanEnd): void {
+    this.lender.ended(message)
   }
 
   protected override replaceTokens(table: TokenTable): void {
@@ -83,7 +94,8 @@ export class KafkaThread extends FrontEndThread<KafkaConnection, KafkaCluster, K
   }
 
   protected publishMetrics(): void {
-    this.metrics.publish(this.connections.all.size, this.bufferBudget.heldBytes)
+    this.lender.review()
+    this.metrics.publish(this.connections.all.size, this.lender.count, this.bufferBudget.heldBytes)
   }
 
   protected override review(): void {

@@ -2,7 +2,7 @@
  * A shard worker's entry point: steps its thread, and sleeps on the doorbell between steps.
  * Runs on: shard worker. Touches: its port (read without an event loop).
  *
- * The event loop gets one turn a second, for the garbage collection observer. Nothing important may depend on it.
+ * Unless the shard has borrowed sockets, the event loop gets one turn a second, for the garbage collection observer.
  */
 import { parentPort, workerData } from 'node:worker_threads'
 import { setNativeCopy } from '#core/base/bytes/copy-bytes.js'
@@ -23,7 +23,10 @@ const port = threadPortOf<ToShard, FromShard>(parentPort)
 
 async function run(thread: ShardThread): Promise<void> {
   const collections = new GcPauseMonitor((pauseMs) => thread.collected(pauseMs))
+  const mayBorrow = settings.config.kafkaPort >= 0 && settings.config.maxSocketsPerShard > 0
+  const sockets = mayBorrow ? new (await import('./sockets/socket-loop.js')).SocketLoop(thread, port.say) : undefined
   for (;;) {
+    if (thread.hasSockets && (await sockets!.run())) return
     const sleepMs = thread.step()
     if (sleepMs === ended) return
     const startedMs = performance.now()

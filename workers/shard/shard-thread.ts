@@ -22,6 +22,7 @@ import { PeriodicTasks, type ThreadTuning } from './periodic-tasks.js'
 import { openShard, type OpenedShard } from './open-shard.js'
 import { ReplyPort } from './reply-port.js'
 import type { Replication } from './sets/set-context.js'
+import type { ShardSockets, SocketRings } from './sockets/shard-sockets.js'
 
 const controlIntervalMs = 5
 const longestSleepMs = 1000
@@ -46,6 +47,9 @@ interface Running {
 
 export class ShardThread {
   readonly doorbell: Doorbell
+  /** Set by a caller that runs the event loop while `hasSockets`. */
+  openSockets: ((rings: SocketRings) => ShardSockets) | undefined
+  sockets: ShardSockets | undefined
   private readonly settings: ShardSettings
   private readonly disk: Disk
   private readonly port: ThreadPort<ToShard, FromShard>
@@ -80,6 +84,10 @@ export class ShardThread {
   step(): number {
     if (this.running === undefined) return this.wait()
     return this.isStopping ? this.stop(this.running) : this.run(this.running)
+  }
+
+  get hasSockets(): boolean {
+    return this.sockets?.isEmpty === false
   }
 
   /** Records how long the thread slept after a step. */
@@ -216,11 +224,18 @@ export class ShardThread {
       case 'openFrontEnd':
       case 'closeFrontEnd':
         return this.changeFrontEnds(message, opened)
+      case 'socketRings':
+        shard.sockets = this.sockets = this.openSockets!(message)
+        return
+      case 'lend':
+        return this.sockets!.borrow(message.frontEnd, message.loan, running.needsImage ? -1 : running.image.version)
       case 'image':
+        this.sockets?.giveBackAll()
         running.image = MetadataImage.parse(new Uint8Array(message.image))
         running.needsImage = false
         return this.place(running)
       case 'changes':
+        this.sockets?.giveBackAll()
         return this.follow(running, decodeChanges(message.changes))
       case 'start':
       case 'recover':
@@ -237,6 +252,7 @@ export class ShardThread {
     const port = this.laterPorts.get(change.id)
     assert(port !== undefined, 'a front end is closed that was never opened')
     this.laterPorts.delete(change.id)
+    this.sockets?.closeAllOf(change.id)
     adapter.close(port)
   }
 

@@ -88,6 +88,8 @@ export class Shard implements PartitionHost {
   private readonly retention = new RetentionCheck(this)
   private readonly syncPort: SyncPort
   readonly adapter: ShardAdapter
+  /** The front end on this thread, once the shard has borrowed a socket. */
+  sockets: { pump(steadyMs: number): void } | undefined
 
   constructor(options: ShardOptions) {
     const { journal, volatileRing, settler, metrics, partitions, syncPort } = options
@@ -138,17 +140,17 @@ export class Shard implements PartitionHost {
     const isChecking = this.retention.step()
     if (this.mayCoordinate) this.coordinators.beforeCommit(this.adapter.isCaughtUp())
     // Readers don't wait for this turn's write.
-    this.adapter.flush()
+    this.flush()
     if (this.sets === undefined) this.commit.write()
     else this.writeWithSets(this.sets, steadyMs)
     // Wake the front ends that have replies before spending time on settling.
-    this.adapter.flush()
+    this.flush()
     const { isOpening } = this
     if (isOpening) this.unopened.openNext()
     const settling = this.settle(steadyMs)
     if (this.settler.failed !== undefined) this.commit.fail(this.settler.failed)
     const expired = this.expireFetches(steadyMs)
-    this.adapter.flush()
+    this.flush()
     this.metrics.lookAtHeap(steadyMs)
     if (this.metrics.gaugesDue(steadyMs)) {
       this.board.step()
@@ -156,6 +158,11 @@ export class Shard implements PartitionHost {
       this.metrics.gauges(steadyMs, this.gauges())
     }
     return synced + taken + expired > 0 || settling || hadSetWork || isOpening || isChecking
+  }
+
+  private flush(): void {
+    this.adapter.flush()
+    this.sockets?.pump(this.commit.steadyMs)
   }
 
   private get isOpening(): boolean {
@@ -167,7 +174,7 @@ export class Shard implements PartitionHost {
     this.unopened.renewAllowance()
     if (this.failure === undefined) sets.beforeWrite(steadyMs)
     // What a majority has agreed on since the last turn doesn't wait for this turn's write.
-    this.adapter.flush()
+    this.flush()
     this.commit.write()
     if (this.failure === undefined) sets.afterWrite(steadyMs)
     else sets.close(errorTable.KAFKA_STORAGE_ERROR.code)

@@ -188,6 +188,11 @@ export const brokerConfigTable = {
   maxKafkaBufferBytes: integerRow(256 * MiB, MiB, 64 * GiB, 'bytes',
     'Memory for unfinished requests and unread responses of all Kafka clients. Above it, the broker closes the '
     + 'connections that have held the most for the longest.'),
+  produceLane: booleanRow(true,
+    'Serve the usual requests of Kafka producers on a shorter path, with the same checks and the same answers.'),
+  maxSocketsPerShard: integerRow(32, 0, 1024, 'count',
+    'The most connections of busy Kafka producers that each shard reads itself. Each takes a second file descriptor. '
+    + 'With 0, all stay on the Kafka thread.'),
   maxFetches: integerRow(100_000, 1, 10_000_000, 'count',
     'Unanswered fetches of all connections together, about 1 KiB of memory each. One principal gets half.',
     whileRunning),

@@ -19,7 +19,7 @@ import type { ProducedBatch } from '../shards/produce-target.js'
 import type { StreamName } from '../streams/stream-types.js'
 import { type AdmittedCaller, Capacity } from './capacity.js'
 import { Rights } from './rights.js'
-import { type Write, type WriteRule, writeRules } from './write-rules.js'
+import { wholeBatch, type Write, type WriteRule, writeRules } from './write-rules.js'
 
 const produceRow = rowOf('Produce')
 
@@ -98,6 +98,24 @@ export class Admission {
       return batchTooLarge({ config, shardCount: router.proxies.length, image }, topic, nameOf(place))
     }
     return this.capacity.batchRefusal(caller, length)
+  }
+
+  /**
+   * Whether the caller may produce to the topic, whatever the batch holds. A yes may be remembered until the metadata or
+   * the principal changes. It is no if a rule asks for the batch, so that such a rule sees each one.
+   */
+  admitsEveryBatch(caller: Requester, topic: TopicImage): boolean {
+    let needsBatch = false
+    const write: Write = {
+      kind: 'produce',
+      topic,
+      principal: caller.principal,
+      get batch() {
+        needsBatch = true
+        return wholeBatch(new Uint8Array(0))
+      },
+    }
+    return this.rights.allows(caller, produceRow, topic.name) && this.ruleAgainst(write) === undefined && !needsBatch
   }
 
   /** Returns the first rule that refuses the write, or undefined. Check the right first. */

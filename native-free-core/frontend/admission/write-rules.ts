@@ -45,7 +45,7 @@ export interface Write {
 
 export interface WriteRule {
   readonly name: string
-  /** It runs for every batch, so it must not allocate. */
+  /** It may run for every batch, so it must not allocate. It must depend on its arguments alone. */
   refuses(write: Write, authorize: Authorize, image: MetadataImage): boolean
   error(write: Write, image: MetadataImage): StreamBusError
   /** What Kafka's clients get, if not INVALID_TOPIC_EXCEPTION. They don't know StreamBus's own codes. */

@@ -15,6 +15,7 @@ import type { MetadataCommand } from '#core/cluster/metadata/metadata-command.js
 import type { CommandValue } from '#core/cluster/metadata/metadata-state.js'
 import type { QuorumProgress } from '#core/cluster/quorum/quorum-progress.js'
 import type { ShardChannel } from '#core/threads/mailbox/control.js'
+import type { LoanEnd, SocketLoan } from '#core/threads/mailbox/socket-loans.js'
 import type { StoreSpan } from '../tracing/tracing-messages.js'
 import type { QuotaReport } from '../quotas/quotas.js'
 import type { UsageReport } from '../quotas/usage-board.js'
@@ -84,6 +85,7 @@ export type ToFrontEnd =
   | { readonly kind: 'connections'; readonly id: number; readonly search: ConnectionSearch }
   | { readonly kind: 'quotas'; readonly report: QuotaReport }
   | { readonly kind: 'report-traffic' }
+  | LoanEnd
   | { readonly kind: 'stop' }
 
 /** `Listening` is what the front end reports once it accepts clients, such as its ports. */
@@ -104,5 +106,6 @@ export type FromFrontEnd<Listening = unknown> =
   | { readonly kind: 'connections'; readonly id: number; readonly found: ConnectionsFound }
   /** Four times a second while there are quotas. Main answers with its own report. */
   | { readonly kind: 'quotas'; readonly report: QuotaReport }
+  | { readonly kind: 'lend'; readonly loan: SocketLoan }
   | { readonly kind: 'stopped' }
   | { readonly kind: 'traffic-reported' }

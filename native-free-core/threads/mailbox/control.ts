@@ -8,6 +8,7 @@ import type { BrokerConfig } from '#core/base/config/broker-config.js'
 import type { Uuid } from '#core/base/bytes/uuid.js'
 import type { ShardReport } from '#core/cluster/reports/shard-report.js'
 import type { ArchiveQuestion, FromArchive } from './archive-messages.js'
+import type { LoanEnd, ToBorrower } from './socket-loans.js'
 import type { FromCompaction, ToCompaction } from './compaction-messages.js'
 import type { PeerRings } from './peer-frames.js'
 
@@ -108,6 +109,7 @@ export type ToShard =
   | FrontEndChange
   | FromCompaction
   | FromArchive
+  | ToBorrower
   /** Other brokers must lead all of the shard's replica sets from now on. */
   | { readonly kind: 'handOver' }
   | { readonly kind: 'stop' }
@@ -138,6 +140,7 @@ export type FromShard =
   | { readonly kind: 'report'; readonly report: ShardReport }
   | ToCompaction
   | ArchiveQuestion
+  | LoanEnd
   | { readonly kind: 'pong'; readonly token: number }
   /** Everything is settled and synced; the thread ends. */
   | { readonly kind: 'stopped' }

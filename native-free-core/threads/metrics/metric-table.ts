@@ -51,6 +51,8 @@ export const authenticationFailureLabels = ['token', 'missing', 'mechanism'] as 
 export const stageLabels = ['receive', 'ring', 'gather', 'commit', 'reply', 'send', 'total'] as const
 export const kafkaRequestLabels = ['Produce', 'Fetch', 'Metadata', 'OffsetCommit', 'other'] as const
 export const kafkaCloseLabels = ['protocol', 'memory', 'timeout', 'access', 'error'] as const
+export const laneThreadLabels = ['listener', 'shard'] as const
+export const laneExitLabels = ['admission', 'transaction', 'acks', 'size', 'clientId', 'format'] as const
 export const stepLabels = ['frame', 'request', 'kafka', 'fanOut', 'records', 'filter', 'keys', 'other'] as const
 export const syncTaskLabels = ['file', 'folder', 'publish', 'fill'] as const
 export const quantileLabels = ['0.5', '0.99', '1'] as const
@@ -165,6 +167,13 @@ export const metricTable = {
   streambus_kafka_request_duration_seconds: row('histogram', 'seconds', frontEnds,
     'Time from the start of a Kafka request to its response, including the time that a fetch or a join waits.',
     { labels: ['api'], labelValues: kafkaRequestLabels, buckets: [0.001, 0.0025, 0.005, 0.01, 0.025, 0.1, 0.5, 1, 5] }),
+  streambus_kafka_lane_requests_total: row('counter', 'count', frontEnds,
+    'Produce requests of Kafka clients that took the lane, by the thread that read them.',
+    { labels: ['reader'], labelValues: laneThreadLabels }),
+  streambus_kafka_lane_exits_total: row('counter', 'count', frontEnds,
+    'Produce requests of Kafka clients that the lane left to the general handler, by reason.',
+    { labels: ['reason'], labelValues: laneExitLabels }),
+  streambus_kafka_shard_sockets: row('gauge', 'count', frontEnds, 'Connections of Kafka producers that shards read.'),
   streambus_kafka_refused_batches_total: row('counter', 'count', frontEnds,
     'Record batches of Kafka producers that were answered with an error.'),
   streambus_kafka_received_bytes_total: row('counter', 'bytes', frontEnds, 'Bytes received from Kafka clients.'),

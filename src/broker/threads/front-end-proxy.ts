@@ -218,6 +218,8 @@ export abstract class FrontEndProxy<Listening = unknown> {
         return gateway.audited(message.entry)
       case 'audit-topic':
         return gateway.audit.topic?.add(message.entry)
+      case 'lend':
+        return this.worker?.lend(message.loan)
       case 'spans':
         return this.host.tracing?.add(message.spans)
       case 'connections':

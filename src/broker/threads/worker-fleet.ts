@@ -39,6 +39,7 @@ import type {
   WorkerSettings,
 } from '#core/threads/mailbox/control.js'
 import { batchWrappingBytes, journalShapeOf, largestBatchBytes } from '#core/base/config/batch-limits.js'
+import type { SocketLoan } from '#core/threads/mailbox/socket-loans.js'
 import { syncRingBytes } from '#core/threads/mailbox/sync-frames.js'
 import type { ReadRings } from '#core/frontend/reads/read-proxy.js'
 import type { ThreadMetrics } from '#core/threads/metrics/prometheus.js'
@@ -46,6 +47,7 @@ import { createMetricsMemory, MetricsReader, MetricsWriter } from '#core/threads
 import { createDoorbell, Doorbell } from '#core/threads/ring/doorbell.js'
 import { createRing } from '#core/threads/ring/ring.js'
 import type { StartWorker, WorkerThread } from '../test-hooks.js'
+import { createSocketRings } from './socket-rings.js'
 import { workerExecArgv } from './worker-exec-argv.js'
 
 /** What shards need in a cluster. */
@@ -110,6 +112,8 @@ export interface FrontEndRings {
 /** The worker of a front end. */
 export interface FrontEndWorker {
   post(message: unknown): void
+  /** Passes one of the worker's sockets to a shard. The worker gets a LoanEnd. */
+  lend(loan: SocketLoan): void
   /** Ends the thread, whatever it is doing. */
   close(): void
   /** Like `close`, but notifies the listener as if the thread had crashed. */
@@ -127,6 +131,7 @@ interface ShardHandle {
   readonly worker: WorkerThread
   appliedVersion: number
   clearedVersion: number
+  hasSocketRings?: true
 }
 
 /** One worker's response to a ping. It never resolves if the worker is stuck. */
@@ -166,7 +171,7 @@ export class WorkerFleet {
   readonly frontEndMetrics: ThreadMetrics[] = []
   /** The metrics memory of exited front ends. New front ends continue their counters. */
   private readonly freeMetrics: SharedArrayBuffer[] = []
-  private readonly frontEnds = new Set<WorkerThread>()
+  private readonly frontEnds = new Map<number, WorkerThread>()
   private waiters: VersionWaiter[] = []
   private readonly pings = new Map<number, () => void>()
   private nextPing = 1
@@ -320,6 +325,8 @@ export class WorkerFleet {
       this.options.onCompaction?.(shard, message, (answer) => this.sendToShard(handle, answer))
     } else if (message.kind === 'archiveQuestion') {
       this.options.onArchiveQuestion?.(message)
+    } else if (message.kind === 'loanEnded') {
+      this.frontEnds.get(message.frontEnd)?.postMessage(message)
     } else if (message.kind === 'needSync') {
       void this.startSync()
     } else if (message.kind === 'offline') {
@@ -516,12 +523,12 @@ export class WorkerFleet {
     const resourceLimits = { maxYoungGenerationSizeMb: frontEndYoungMb, maxOldGenerationSizeMb }
     const workerData = settingsOf(channel)
     const worker = this.options.startWorker(name, { name, workerData, resourceLimits, ...workerExecArgv() })
-    this.frontEnds.add(worker)
+    this.frontEnds.set(channel.id, worker)
     let isClosing = false
     worker.on('message', (message) => listener.received(message))
     worker.on('error', (error) => this.options.onLog('error', `the ${name} thread failed: ${error.message}`))
     worker.once('exit', () => {
-      this.frontEnds.delete(worker)
+      this.frontEnds.delete(channel.id)
       this.closeFrontEnd(channel)
       if (!isClosing && !this.stopping) listener.ended()
     })
@@ -529,7 +536,24 @@ export class WorkerFleet {
       isClosing = true
       void worker.terminate()
     }
-    return { post: (message) => worker.postMessage(message), close, kill: () => void worker.terminate() }
+    const lend = (loan: SocketLoan): void => this.lend(channel.id, loan)
+    return { post: (message) => worker.postMessage(message), lend, close, kill: () => void worker.terminate() }
+  }
+
+  /** With its first socket, a shard becomes a front end of all shards. */
+  private lend(frontEnd: number, loan: SocketLoan): void {
+    const borrower = this.shards[loan.shard]!
+    if (borrower.hasSocketRings === undefined) {
+      borrower.hasSocketRings = true
+      const id = this.nextFrontEnd++
+      const rings = this.shards.map((handle) => {
+        const pair = createSocketRings(this.shards.length)
+        this.sendToShard(handle, { kind: 'openFrontEnd', id, rings: { ...pair, doorbell: borrower.channel.doorbell } })
+        return { ...pair, doorbell: handle.channel.doorbell }
+      })
+      this.sendToShard(borrower, { kind: 'socketRings', rings, metrics: this.takeMetrics() })
+    }
+    this.sendToShard(borrower, { kind: 'lend', frontEnd, loan })
   }
 
   /** Call it once the front end's thread has exited. */
@@ -559,14 +583,14 @@ export class WorkerFleet {
   }
 
   private async endFrontEnds(): Promise<void> {
-    await Promise.all(Array.from(this.frontEnds, (worker) => worker.terminate()))
+    await Promise.all(Array.from(this.frontEnds.values(), (worker) => worker.terminate()))
   }
 
   /** Ends all workers without settling, after a failure. */
   async terminate(): Promise<void> {
     this.stopping = true
     this.isTerminated = true
-    const workers = [...this.frontEnds, ...this.shards.map((handle) => handle.worker)]
+    const workers = [...this.frontEnds.values(), ...this.shards.map((handle) => handle.worker)]
     if (this.sync !== undefined) workers.push(this.sync)
     if (this.read !== undefined) workers.push(this.read.worker)
     await Promise.all(workers.map((worker) => worker.terminate()))

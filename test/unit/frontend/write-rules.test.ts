@@ -13,6 +13,7 @@ import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { TopicImage } from '#core/cluster/metadata/metadata-image.js'
 import { pack } from '#core/coordinators/streams/packing.js'
 import { requestLayout } from '#core/coordinators/streams/stream-messages.js'
+import { Admission } from '#core/frontend/admission/admission.js'
 import {
   kafkaErrorOf,
   wholeBatch,
@@ -307,7 +308,6 @@ describe('a rule for writes', () => {
       await topicOf({ name: 'frozen-streams', configs: { kind: 'streams' } }),
     ]
     const isOnMain = ({ via }: Path): boolean => via !== 'kafka'
-    // Only this test changes the table.
     const table = writeRules as WriteRule[]
     table.unshift(rule)
     try {
@@ -325,6 +325,20 @@ describe('a rule for writes', () => {
       ])
     } finally {
       table.shift()
+    }
+  })
+
+  it("isn't remembered for the lane if it reads the batch", async () => {
+    const topic = await topicOf({ name: 'inspected' })
+    const admission = new Admission({ cluster: fixture.broker, authorize: () => true } as never)
+    const isRemembered = () => admission.admitsEveryBatch({ principal: anonymous, remoteAddress: '' }, topic)
+    expect(isRemembered()).to.equal(true)
+    const table = writeRules as WriteRule[]
+    table.push({ ...table[0]!, refuses: ({ batch }) => batch?.length === 99 })
+    try {
+      expect(isRemembered()).to.equal(false)
+    } finally {
+      table.pop()
     }
   })
 

@@ -3,7 +3,7 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { FrameDecoder } from '#workers/kafka/frame-decoder.js'
+import { FrameDecoder } from '#workers/shared/kafka-lane/frame-decoder.js'
 import { framed } from '../../support/kafka-client.js'
 import { Random } from '../../../bench/support/random.js'
 

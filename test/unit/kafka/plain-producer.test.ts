@@ -4,7 +4,7 @@
  */
 import { expect } from 'chai'
 import { RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'
-import { clearUnusedSequence } from '#workers/kafka/apis/plain-producer.js'
+import { clearUnusedSequence } from '#workers/shared/kafka-lane/plain-producer.js'
 
 function batchOf(producerId: number, number: number): Uint8Array {
   const builder = new RecordBatchBuilder(256)

@@ -15,15 +15,18 @@ import { errorCodeIn } from '#core/storage/log/batch-refusal.js'
 import { isCopied } from '#core/storage/log/copied-batch.js'
 import { BatchLayout } from '#core/storage/log/record-batch.js'
 import type { TopicImage } from '#core/cluster/metadata/metadata-image.js'
+import type { RefusedBatch } from '../../shared/kafka-lane/lane-response.js'
+import { clearUnusedSequence } from '../../shared/kafka-lane/plain-producer.js'
+import type { OutcomeReceiver } from '../../shared/kafka-lane/sent-batches.js'
 import { listenerApi, type ListenerCall } from '../api.js'
 import { isFirstOfProducer } from '../batches-in-flight.js'
 import { failureOf, kafkaOnly } from '../kafka-errors.js'
 import { codeInProduce } from '../transactions/codes.js'
 import { initTransactions } from '../transactions/producing.js'
 import { findTopic, isAuthorized, unknownTopic } from './lookup.js'
-import { clearUnusedSequence } from './plain-producer.js'
 
 type Answer = kafka.ProduceResponsePartitionProduceResponse
+type Producing = Pick<ListenerCall, 'broker' | 'caller' | 'version'>
 
 interface Refusal {
   readonly code: number
@@ -50,19 +53,27 @@ function transactionalIdCode({ transactionalId }: kafka.ProduceRequest, call: Li
   return call.broker.services.admission.rights.logRefusal(call.caller, transactionRow, transactionalId).code
 }
 
+/** Puts the errors into a response of the lane. */
+export function addRefusals(call: Producing, response: kafka.ProduceResponse, refused: readonly RefusedBatch[]): void {
+  const production = new Production(call, -1)
+  const answers = response.responses.flatMap(({ partitionResponses }) => partitionResponses)
+  for (const { index, outcome } of refused) production.note(answers[index]!, outcome)
+}
+
 /** One Produce request. It keeps no reference to the request's bytes. */
-class Production {
+class Production implements OutcomeReceiver {
   private readonly broker: ListenerCall['broker']
   private readonly caller: ListenerCall['caller']
   private readonly acks: number
-  private readonly version: number
+  readonly version: number
+  private readonly sent: Answer[] = []
   private readonly response = kafka.defaultProduceResponse()
   private readonly refused: Answer[] = []
   private onSettled: (() => void) | undefined
   private readonly settled = new Promise<void>((resolve) => (this.onSettled = resolve)).then(() => this.finish())
   private openCount = 1
 
-  constructor({ broker, caller, version }: ListenerCall, acks: number) {
+  constructor({ broker, caller, version }: Producing, acks: number) {
     this.version = version
     this.broker = broker
     this.caller = caller
@@ -102,20 +113,26 @@ class Production {
     }
     clearUnusedSequence(batch)
     this.openCount++
-    const onOutcome = (outcome: ProduceOutcome): void => {
-      answer.baseOffset = outcome.baseOffset
-      answer.logStartOffset = outcome.logStartOffset
-      answer.logAppendTimeMs = outcome.appendMs ?? -1
-      if (outcome.code === errorTable.NOT_LEADER_OR_FOLLOWER.code) this.caller.notLeaderOf(partition.partitionId)
-      if (outcome.code !== 0) {
-        this.refuse(answer, this.refusalOf(outcome), errorCodeIn(outcome.code))
-        this.nameRecords(answer, outcome)
-      }
-      this.settleOne()
-    }
-    this.caller.traffic.writtenRecords += recordsIn({ bytes: batch, start: 0, length: batch.length })
-    this.caller.batches.send(partition.partitionId, batch, onOutcome, this.version)
+    const { partitionId } = partition
+    const produced = { token: 0, partitionId, acks: -1, bytes: batch, start: 0, length: batch.length, startedMs: 0 }
+    this.caller.traffic.writtenRecords += recordsIn(produced)
+    this.caller.batches.send(produced, this, this.sent.push(answer) - 1)
     return undefined
+  }
+
+  receive(index: number, outcome: ProduceOutcome): void {
+    this.note(this.sent[index]!, outcome)
+    this.settleOne()
+  }
+
+  note(answer: Answer, outcome: ProduceOutcome): void {
+    answer.baseOffset = outcome.baseOffset
+    answer.logStartOffset = outcome.logStartOffset
+    answer.logAppendTimeMs = outcome.appendMs ?? -1
+    if (outcome.code === 0) return
+    if (outcome.code === errorTable.NOT_LEADER_OR_FOLLOWER.code) this.caller.notLeaderOf(outcome.partitionId)
+    this.refuse(answer, this.refusalOf(outcome), errorCodeIn(outcome.code))
+    this.nameRecords(answer, outcome)
   }
 
   private writeRefusal(topic: TopicImage, bytes: Uint8Array): Refusal | undefined {

@@ -29,6 +29,7 @@ import { brokerAccount } from '#core/frontend/fair/account.js'
 import { unpackersWith } from '#core/frontend/compression/unpackers.js'
 import type { FrontEndSettings, FrontEndTls, ToFrontEnd } from '#core/frontend/workers/front-end-messages.js'
 import type { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
+import type { LoanEnd } from '#core/threads/mailbox/socket-loans.js'
 import { isPowerOfTwo } from '#core/threads/metrics/repeat-counter.js'
 import { eventLoop } from '../event-loop.js'
 import type { ClusterMirror } from './cluster-mirror.js'
@@ -149,6 +150,9 @@ export abstract class FrontEndThread<
   /** Sets the front end's gauges, and publishes its metrics to main. */
   protected abstract publishMetrics(): void
 
+  /** For a front end that lends sockets to shards. */
+  protected loanEnded?(message: LoanEnd): void
+
   private createOidc(): LazyOidc {
     const logAs = (level: 'info' | 'warn') => (message: string) =>
       this.main.send({ kind: 'log', level, message: `${this.name} listener: ${message}` })
@@ -222,6 +226,7 @@ export abstract class FrontEndThread<
     else if (message.kind === 'quotas') this.services.quotas.receive(message.report)
     else if (message.kind === 'report-traffic') this.reportTraffic()
     else if (message.kind === 'stop') queueMicrotask(() => void this.stop())
+    else if (message.kind === 'loanEnded') queueMicrotask(() => this.loanEnded?.(message))
     else this.cluster.receive(message)
     if (this.authenticator.takeChange()) queueMicrotask(() => this.review())
   }

@@ -1,6 +1,6 @@
 /**
  * Cuts a connection's bytes into frames, each of which begins with its length.
- * Runs on: Kafka worker. Touches: the chunks that it is given.
+ * Runs on: Kafka worker, shards. Touches: the chunks that it is given.
  */
 import { ReceivedBytes } from '#core/frontend/connections/received-bytes.js'
 
@@ -22,6 +22,20 @@ export class FrameDecoder extends ReceivedBytes {
   get nextKey(): number {
     const { bytes, start } = this
     return ((bytes[start + lengthBytes]! << 24) >> 16) | bytes[start + lengthBytes + 1]!
+  }
+
+  /** The next frame, without its length, is bytes[nextStart, nextEnd). */
+  get nextStart(): number {
+    return this.start + lengthBytes
+  }
+
+  get nextEnd(): number {
+    return this.nextStart + this.nextLength
+  }
+
+  /** Returns a copy of the unused bytes. */
+  copy(): Uint8Array {
+    return new Uint8Array(this.bytes.subarray(this.start, this.start + this.sizeBytes))
   }
 
   get hasFrame(): boolean {

@@ -1,11 +1,11 @@
 /**
  * Decides which batches of a connection may have any sequence if their partition doesn't know their producer.
- * Runs on: Kafka worker. Touches: nothing.
+ * Runs on: Kafka worker, shards. Touches: nothing.
  *
  * Kafka accepts every such batch. But if one of several in-flight batches fails with a transient error, the next would
  * be stored ahead of it. So only a producer's oldest outstanding batch may start at any sequence.
  */
-import { readInt64 } from '#core/base/bytes/int64.js'
+import type { ProducedBatch } from '#core/frontend/shards/produce-target.js'
 import { batchHeaderBytes, BatchLayout } from '#core/storage/log/record-batch.js'
 
 export interface ProducerStart {
@@ -30,20 +30,29 @@ export class ProducerStarts {
    * Returns undefined if the batch has no producer id, or must follow another batch. Otherwise the caller must report
    * its outcome.
    */
-  begin(partitionId: number, batch: Uint8Array, nowMs: number): ProducerStart | undefined {
-    if (batch.length < batchHeaderBytes || batch[BatchLayout.producerIdAt] !== 0) return undefined
-    const view = new DataView(batch.buffer, batch.byteOffset, batchHeaderBytes)
+  begin({ partitionId, bytes, start: at, length }: ProducedBatch, nowMs: number): ProducerStart | undefined {
+    if (length < batchHeaderBytes || nowMs < this.closedUntilMs) return undefined
+    const highId = int32At(bytes, at + BatchLayout.producerIdAt)
     // The shard refuses ids beyond 2^53 - 1.
-    if (nowMs < this.closedUntilMs || view.getUint32(BatchLayout.producerIdAt) >= 0x20_0000) return undefined
-    const producerId = readInt64(view, BatchLayout.producerIdAt)
-    const epoch = view.getInt16(BatchLayout.producerEpochAt)
-    const sequence = view.getInt32(BatchLayout.baseSequenceAt)
+    if (highId < 0 || highId >= 0x20_0000) return undefined
+    const producerId = highId * 2 ** 32 + (int32At(bytes, at + BatchLayout.producerIdAt + 4) >>> 0)
+    const epoch = int32At(bytes, at + BatchLayout.producerEpochAt) >> 16
+    const sequence = int32At(bytes, at + BatchLayout.baseSequenceAt)
     const before = this.starts.get(partitionId)
     const isBehind = before?.producerId === producerId && before.epoch === epoch && before.sequence < sequence
     if (isBehind && nowMs < before.untilMs) return undefined
     const start = { partitionId, producerId, epoch, sequence, untilMs: Number.POSITIVE_INFINITY }
-    this.starts.set(partitionId, start)
+    this.add(start)
     return start
+  }
+
+  add(start: ProducerStart): void {
+    this.starts.set(start.partitionId, start)
+  }
+
+  /** Whether `begin` could answer otherwise than that of a new instance. */
+  restricts(nowMs: number): boolean {
+    return nowMs < this.closedUntilMs || [...this.starts.values()].some(({ untilMs }) => nowMs < untilMs)
   }
 
   /** Call it when the batch is stored, or permanently refused. */
@@ -65,4 +74,8 @@ export class ProducerStarts {
   awaitFirstBatch(nowMs: number): void {
     this.closedUntilMs = nowMs + refusedMs
   }
+}
+
+function int32At(bytes: Uint8Array, at: number): number {
+  return (bytes[at]! << 24) | (bytes[at + 1]! << 16) | (bytes[at + 2]! << 8) | bytes[at + 3]!
 }

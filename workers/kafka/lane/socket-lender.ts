@@ -1,0 +1,84 @@
+/**
+ * Keeps the list of the sockets that shards have borrowed, and chooses the shard for the next.
+ * Runs on: Kafka worker. Touches: descriptors through libc, the port to main.
+ */
+import type { LoanEnd, SocketLoan } from '#core/threads/mailbox/socket-loans.js'
+import type { MainPort } from '../../shared/front-end/main-port.js'
+import type { LoanRest } from '../../shared/kafka-lane/loan-rest.js'
+import { libcFunction, type LibcFunction } from '../../shared/libc.js'
+import type { KafkaThread } from '../kafka-thread.js'
+import type { Loan } from './loan.js'
+
+/** Linux's F_DUPFD_CLOEXEC. After a plain dup, child processes would keep connections open. */
+const duplicateCommand = 1030
+/** libuv never closes the descriptors of the standard streams. */
+const lowestDescriptor = 3
+/** SHUT_RDWR. */
+const bothWays = 2
+
+export class SocketLender {
+  private readonly broker: KafkaThread
+  private readonly main: MainPort
+  private readonly loans = new Map<number, Loan>()
+  private readonly countsByShard: number[]
+  private lastId = 0
+  private readonly fcntl: LibcFunction | undefined
+  private readonly shutdown: LibcFunction | undefined
+
+  constructor(broker: KafkaThread, main: MainPort) {
+    this.broker = broker
+    this.main = main
+    this.countsByShard = broker.router.proxies.map(() => 0)
+    // The state of a TLS session can't leave its thread, and shards make no spans.
+    if (broker.config.maxSocketsPerShard === 0 || broker.settings.tls || broker.router.tracer) return
+    this.shutdown = libcFunction('int shutdown(int, int)')
+    this.fcntl = this.shutdown && libcFunction('int fcntl(int, int, long)')
+  }
+
+  get count(): number {
+    return this.loans.size
+  }
+
+  /** Returns the shard with the fewest sockets among those of the partitions, or undefined if none can take one. */
+  shardFor(partitionIds: Iterable<number>): number | undefined {
+    if (this.fcntl === undefined) return undefined
+    let best: number | undefined
+    for (const partitionId of partitionIds) {
+      const shard = this.broker.router.shardNumberOf(partitionId)
+      if (best === undefined || this.countsByShard[shard]! < this.countsByShard[best]!) best = shard
+    }
+    return best !== undefined && this.hasRoom(best) ? best : undefined
+  }
+
+  /** Returns false if the shard has filled up meanwhile, or the process has no descriptor left. */
+  lend(loan: Loan, terms: Omit<SocketLoan, 'id'>): boolean {
+    if (!this.hasRoom(loan.shard)) return false
+    const descriptor = this.fcntl!.call(terms.descriptor, duplicateCommand, lowestDescriptor)
+    if (descriptor < 0) return false
+    this.loans.set(++this.lastId, loan)
+    this.countsByShard[loan.shard]!++
+    this.main.send({ kind: 'lend', loan: { ...terms, id: this.lastId, descriptor } })
+    return true
+  }
+
+  /** Ends the connection for the client, even while a shard with a hung disk keeps its duplicate open. */
+  disconnect(descriptor: number): void {
+    this.shutdown!.call(descriptor, bothWays)
+  }
+
+  ended({ id, rest }: LoanEnd): void {
+    const loan = this.loans.get(id)!
+    this.loans.delete(id)
+    this.countsByShard[loan.shard]!--
+    // The core, which declares the message, can't name this type.
+    loan.ended(rest as LoanRest | undefined)
+  }
+
+  review(): void {
+    for (const loan of this.loans.values()) loan.review()
+  }
+
+  private hasRoom(shard: number): boolean {
+    return this.countsByShard[shard]! < this.broker.config.maxSocketsPerShard
+  }
+}

@@ -1,0 +1,207 @@
+/**
+ * Serves a busy Kafka producer on the shard's thread. It knows only the lane: for anything else, it finishes what it
+ * has started and returns the socket.
+ * Runs on: shard worker. Touches: its socket, the loan's board, this thread's rings to the shards.
+ */
+import { Socket, type SocketConstructorOpts } from 'node:net'
+import type { Account } from '#core/frontend/fair/account.js'
+import { receiveMsPerByte } from '#core/frontend/fair/thread-gate.js'
+import type { ProducedBatch } from '#core/frontend/shards/produce-target.js'
+import { LoanBoard, LoanState, type LoanUsage, type SocketLoan } from '#core/threads/mailbox/socket-loans.js'
+import { FrameDecoder } from '../../shared/kafka-lane/frame-decoder.js'
+import { joinResponses, type LaneResponse, type ResponseListener } from '../../shared/kafka-lane/lane-response.js'
+import type { LoanRest, RefusedStart } from '../../shared/kafka-lane/loan-rest.js'
+import { maxLaneBatches, produceKey } from '../../shared/kafka-lane/produce-lane.js'
+import type { ProducerStart } from '../../shared/kafka-lane/producer-starts.js'
+import { SentBatches } from '../../shared/kafka-lane/sent-batches.js'
+import { Verdicts } from '../../shared/kafka-lane/verdicts.js'
+import type { ShardSockets } from './shard-sockets.js'
+
+/** A socket goes back after this long without a request, so the lender's timeouts cover clients that stall. */
+const idleMs = 1000
+/** All sockets of the thread read into it. It holds the five requests that Java's producer has in flight. */
+const readBuffer = new Uint8Array(128 * 1024)
+const ready: LaneResponse[] = []
+
+export class BorrowedSocket extends SentBatches implements ResponseListener {
+  readonly account: Account
+  readonly frontEnd: number
+  readonly loan: SocketLoan
+  private readonly host: ShardSockets
+  private readonly socket: Socket
+  private readonly board: LoanBoard
+  private readonly frames = new FrameDecoder()
+  private readonly verdicts = new Verdicts()
+  private readonly responses: LaneResponse[] = []
+  private readonly refusedStarts: RefusedStart[] = []
+  private readonly usage: LoanUsage = { receivedBytes: 0, sentBytes: 0, writtenRecords: 0, timeUs: 0 }
+  private phase: 'serving' | 'returning' | 'ended' = 'serving'
+  private lastRequestMs = performance.now()
+  private isAtGate = false
+  private isFlushDue = false
+
+  constructor(host: ShardSockets, frontEnd: number, loan: SocketLoan) {
+    super()
+    this.host = host
+    this.frontEnd = frontEnd
+    this.loan = loan
+    this.board = new LoanBoard(loan.board)
+    this.account = host.accounts
+      .tagged(loan.payer)
+      .limitedBy({ spend: (tookMs) => (this.usage.timeUs += tookMs * 1000) })
+    this.verdicts.clientId = loan.clientId
+    for (const topic of loan.topics) this.verdicts.add(topic)
+    this.frames.push(loan.received)
+    const onread = { buffer: readBuffer, callback: (lengthBytes: number) => this.receive(lengthBytes) }
+    // The types of Node.js have `onread` only among the options of `connect`.
+    this.socket = new Socket({ fd: loan.descriptor, allowHalfOpen: true, onread } as SocketConstructorOpts)
+    this.socket.on('end', () => this.giveBack()).on('error', () => this.close())
+  }
+
+  protected pass(batch: ProducedBatch): number {
+    return this.host.proxyFor(batch.partitionId).produce(this, batch)
+  }
+
+  protected beginStart(batch: ProducedBatch): ProducerStart | undefined {
+    return this.starts.begin(batch, this.lastRequestMs)
+  }
+
+  protected startRefused(start: ProducerStart, code: number): void {
+    this.refusedStarts.push({ start, code })
+    this.stop()
+  }
+
+  private receive(lengthBytes: number): boolean {
+    this.host.metrics.received(lengthBytes)
+    this.usage.receivedBytes += lengthBytes
+    this.frames.push(readBuffer.subarray(0, lengthBytes))
+    // A stream that was resumed and paused in one turn reads on, unless this returns false.
+    return this.advance()
+  }
+
+  /** Starts the requests that may start. Returns whether it needs more bytes. */
+  advance(): boolean {
+    const { host, socket } = this
+    let needsBytes = false
+    try {
+      needsBytes = this.phase === 'serving' && this.startRequests()
+    } catch (error) {
+      host.reportBug(error)
+      this.close()
+    }
+    host.turns.leave()
+    this.frames.keep()
+    if (!needsBytes) socket.pause()
+    else if (socket.isPaused()) socket.resume()
+    if (this.phase === 'returning') this.endIfDone()
+    return needsBytes
+  }
+
+  private startRequests(): boolean {
+    const { frames, host } = this
+    const { lane } = host
+    while (frames.hasHead) {
+      if (this.phase !== 'serving' || this.board.state !== LoanState.open) return this.stop()
+      if (frames.nextKey !== produceKey || frames.nextLength > this.loan.limits.requestBytes) return this.stop()
+      if (!frames.hasFrame) break
+      if (!this.hasRoom || !this.hasTurn()) return false
+      const { bytes, nextStart, nextEnd } = frames
+      // Unpacking would hold up the shard.
+      if (lane.scan(bytes, nextStart, nextEnd, this.verdicts) !== undefined || lane.hasCompressed) return this.stop()
+      host.wake()
+      frames.start = nextEnd
+      this.lastRequestMs = performance.now()
+      this.responses.push(lane.response)
+      this.usage.writtenRecords += lane.send(bytes, this, this, this.lastRequestMs)
+      host.metrics.tookLane('shard')
+      host.turns.reserve((nextEnd - nextStart) * receiveMsPerByte)
+    }
+    return true
+  }
+
+  private stop(): false {
+    if (this.phase === 'serving') this.phase = 'returning'
+    return false
+  }
+
+  /** At most one request waits outside the rings, which bounds the memory. */
+  private get hasRoom(): boolean {
+    const { inFlightRequests, inFlightBytes } = this.loan.limits
+    if (this.socket.writableLength > 0) return false
+    if (this.responses.length >= Math.min(inFlightRequests, maxLaneBatches) || this.count >= maxLaneBatches)
+      return false
+    return this.sizeBytes < inFlightBytes && !this.host.isWaiting(this)
+  }
+
+  private hasTurn(): boolean {
+    const { turns } = this.host
+    if (this.isAtGate) return false
+    if (turns.tryEnterBriefly(this.account, 'kafka')) return true
+    this.isAtGate = true
+    turns.wait(this.account, 'kafka', this.onTurn, this)
+    return false
+  }
+
+  private readonly onTurn = (): void => {
+    this.isAtGate = false
+    this.advance()
+  }
+
+  completed(response: LaneResponse): void {
+    this.host.metrics.served('Produce', performance.now() - response.startedMs)
+    if (response.refused !== undefined) this.stop()
+    if (!this.isFlushDue) this.host.flushLater(this)
+    this.isFlushDue = true
+  }
+
+  /** Sends the responses that are complete, up to the first with a refusal. */
+  flush(): void {
+    const { responses, socket } = this
+    this.isFlushDue = false
+    while (responses[0]?.isComplete === true && responses[0].refused === undefined) ready.push(responses.shift()!)
+    const bytes = joinResponses(ready)
+    if (bytes.length > 0 && socket.writable) {
+      this.host.metrics.sent(bytes.length)
+      this.usage.sentBytes += bytes.length
+      socket.write(bytes)
+      // The client doesn't read. The lender has the limits for that.
+      if (socket.writableLength > 0) this.stop()
+    }
+    if (this.phase === 'returning' || socket.isPaused()) this.advance()
+  }
+
+  review(nowMs: number): void {
+    const { board, frames, socket } = this
+    board.report(this.usage, frames.sizeBytes + socket.writableLength)
+    if (board.state === LoanState.closed) this.close()
+    else if (board.state === LoanState.recalled || nowMs - this.lastRequestMs > idleMs) this.giveBack()
+    else if (this.phase === 'returning') this.endIfDone()
+  }
+
+  giveBack(): void {
+    if (this.phase === 'ended') return
+    this.stop()
+    this.socket.pause()
+    this.endIfDone()
+  }
+
+  close(): void {
+    this.socket.destroy()
+    this.giveBack()
+  }
+
+  private endIfDone(): void {
+    const { socket } = this
+    if (this.count > 0 || this.isFlushDue || (!socket.destroyed && socket.writableLength > 0)) return
+    const rest: LoanRest = {
+      unsent: this.responses.map(({ version, frame, refused }) => ({ version, frame, refused })),
+      refusedStarts: this.refusedStarts,
+      received: this.frames.copy(),
+    }
+    const isIntact = socket.writable
+    this.phase = 'ended'
+    socket.destroy()
+    this.board.report(this.usage, 0)
+    this.host.ended(this, isIntact ? rest : undefined)
+  }
+}

@@ -1,0 +1,90 @@
+/**
+ * Steps a shard from its thread's event loop, which reads the borrowed sockets in between. A shard without sockets
+ * sleeps on its doorbell instead, because that wakes faster.
+ * Runs on: shard worker. Touches: the doorbell, a timer.
+ */
+import type { FromShard } from '#core/threads/mailbox/control.js'
+import { ended } from '../../shared/thread-port.js'
+import type { ShardThread } from '../shard-thread.js'
+import { ShardSockets } from './shard-sockets.js'
+
+export class SocketLoop {
+  private readonly thread: ShardThread
+  private running: { resolve(hasEnded: boolean): void; reject(error: unknown): void } | undefined
+  private isDue = false
+  /** The outstanding wait for the doorbell. It stays when a socket or the timer wakes the thread. */
+  private rung: Promise<unknown> | undefined
+  private timer: NodeJS.Timeout | undefined
+  private timerMs = Number.POSITIVE_INFINITY
+  private sleepsSinceMs = 0
+
+  constructor(thread: ShardThread, say: (message: FromShard) => void) {
+    this.thread = thread
+    thread.openSockets = (rings) => new ShardSockets(rings, say, this.wake)
+  }
+
+  /** Resolves with false when the last socket has gone, or with true if the shard has ended. */
+  async run(): Promise<boolean> {
+    try {
+      return await new Promise<boolean>((resolve, reject) => {
+        this.running = { resolve, reject }
+        this.wake()
+      })
+    } finally {
+      this.running = this.rung = undefined
+      clearTimeout(this.timer)
+      this.timerMs = Number.POSITIVE_INFINITY
+      // A ring wakes one waiter, so a wait that stayed would take it from the sleeping thread.
+      this.thread.doorbell.park()
+      this.thread.doorbell.ring()
+    }
+  }
+
+  private readonly wake = (): void => {
+    if (this.isDue || this.running === undefined) return
+    this.isDue = true
+    this.thread.doorbell.unpark()
+    if (this.sleepsSinceMs > 0) this.thread.slept(performance.now() - this.sleepsSinceMs)
+    this.sleepsSinceMs = 0
+    setImmediate(this.step)
+  }
+
+  private readonly step = (): void => {
+    const { thread, running } = this
+    if (running === undefined) return void (this.isDue = false)
+    try {
+      const stepMs = thread.step()
+      this.isDue = false
+      if (stepMs === ended || !thread.hasSockets) return running.resolve(stepMs === ended)
+      const sleepMs = stepMs === 0 ? 0 : Math.min(stepMs, thread.sockets!.maxSleepMs)
+      if (sleepMs === 0) this.wake()
+      else this.sleep(sleepMs)
+    } catch (error) {
+      running.reject(error)
+    }
+  }
+
+  private sleep(sleepMs: number): void {
+    this.sleepsSinceMs = performance.now()
+    if (this.sleepsSinceMs + sleepMs < this.timerMs - 1) {
+      clearTimeout(this.timer)
+      this.timer = setTimeout(this.onTimer, Math.ceil(sleepMs))
+      this.timerMs = this.sleepsSinceMs + sleepMs
+    }
+    if (this.rung === undefined) this.awaitRing()
+  }
+
+  private awaitRing(): void {
+    const rung = (this.rung = this.thread.doorbell.wait())
+    if (rung === undefined) return this.wake()
+    void rung.then(() => {
+      if (this.rung === rung) this.rung = undefined
+      this.wake()
+    })
+  }
+
+  private readonly onTimer = (): void => {
+    this.timerMs = Number.POSITIVE_INFINITY
+    this.wake()
+  }
+}
