@@ -15,6 +15,7 @@ interface Named {
 }
 
 const zstd = nodePacker('zstd')!
+const lz4 = nodePacker('lz4')!
 const sound = recordsOf([{}, {}, {}])
 const noise = new Uint8Array(40).fill(0x5a)
 const tooLarge = () => Buffer.alloc((64 << 20) + 1)
@@ -24,6 +25,7 @@ function packed({ name, bytes }: { name: string; bytes: Uint8Array }): Named[] {
   const count = Buffer.from(bytes).readInt32BE(BatchLayout.recordCountAt)
   return [
     { name: `${name}, in gzip`, make: () => batchAround(gzipSync(records), { count, codec: 1 }) },
+    { name: `${name}, in lz4`, make: () => batchAround(lz4.pack(records), { count, codec: 3 }) },
     { name: `${name}, in zstd`, make: () => batchAround(zstd.pack(records), { count, codec: 4 }) },
   ]
 }

@@ -2,8 +2,8 @@
  * Decompresses batches on their way to a shard, and checks their records and schemas before they enter its ring.
  * Runs on: front-end threads; codecs on threads of their own. Touches: the shards' proxies.
  *
- * A shard can't do this: its event loop never turns, and native codecs free their memory only when it does. A
- * connection's batches keep their order, so those behind a compressed batch wait for it.
+ * A shard doesn't do this: its other partitions would wait, and native codecs free their memory only when an event
+ * loop turns. A connection's batches keep their order, so those behind a compressed batch wait for it.
  */
 import { copyOfBytes } from '#core/base/bytes/copy-bytes.js'
 import { defaultMaxDecompressedBytes } from '#core/base/config/buffer-sizes.js'
@@ -27,6 +27,7 @@ import { maxUnpackedBytes } from '#core/storage/log/unpacked-size.js'
 import type { Principal } from '../auth/principal.js'
 import type { ProducedBatch, ProduceOwner, ProduceTarget } from '../shards/produce-target.js'
 import { mayWait, type WaitingBudget, waitingOverheadBytes } from '../shards/waiting-budget.js'
+import { maxQuickPackedBytes, passesQuickCheck } from './quick-check.js'
 import { UnpackingBudget } from './unpacking-budget.js'
 import type { StoreTracer } from '../tracing/store-tracer.js'
 import type { Account } from '../fair/account.js'
@@ -45,6 +46,8 @@ export interface Codecs {
   prepare(): void
   /** Returns undefined if the codec's package is not installed. */
   unpackerOf(codec: number): Unpack | undefined
+  /** Returns undefined unless the codec is fast enough to run on this thread. */
+  quickUnpackerOf?(codec: number): ((bytes: Uint8Array) => Uint8Array) | undefined
 }
 
 interface BatchOwner extends ProduceOwner {
@@ -144,6 +147,8 @@ export class PackedBatches {
   produce(proxy: ProduceTarget, owner: BatchOwner, produced: ProducedBatch, origin?: 'forwarded'): number {
     const { bytes, start, length } = produced
     if (length > proxy.largestBatchBytes) return errorTable.MESSAGE_TOO_LARGE.code
+    const isChecked = this.passesAtOnce(produced)
+    if (isChecked && !this.isWaiting(owner)) return proxy.produce(owner, produced)
     const queue = this.queues.get(owner) ?? { account: payerOf(owner), batches: [], sizeBytes: 0 }
     const cost = length + waitingOverheadBytes
     const accountBytes = this.bytesByAccount.get(queue.account)
@@ -157,11 +162,12 @@ export class PackedBatches {
       proxy,
       produced: { ...produced, bytes: own, start: 0, sampled: this.tracer?.listFor(owner) },
       needsKeys: this.needsKeys(produced.partitionId),
-      verdict: undefined,
+      verdict: isChecked ? 'ok' : undefined,
       detail: -1,
       unchecked: origin === 'forwarded' ? undefined : this.schemas?.topicOf(produced.partitionId),
     }
     queue.batches.push(batch)
+    if (isChecked) return 0
     const account = owner.account ?? queue.account
     void this.check(batch, account).then(async (verdict) => {
       batch.verdict =
@@ -169,6 +175,20 @@ export class PackedBatches {
       this.release(owner, queue)
     })
     return 0
+  }
+
+  /** It runs only while the sender's step has time left. Spans and schemas need the full check. */
+  private passesAtOnce({ bytes, start, length, partitionId }: ProducedBatch): boolean {
+    if (length <= batchHeaderBytes || length > maxQuickPackedBytes || this.tracer !== undefined) return false
+    const unpack = this.codecs.quickUnpackerOf?.(
+      bytes[start + BatchLayout.attributesAt + 1]! & BatchAttribute.codecMask,
+    )
+    if (unpack === undefined || this.schemas?.topicOf(partitionId) !== undefined || this.turns.isOver()) return false
+    return passesQuickCheck(new RecordBatchView(bytes.subarray(start, start + length)), unpack, {
+      needsKeys: this.needsKeys(partitionId),
+      limits: this.times?.limitsOf(partitionId),
+      nowMs: this.times?.nowMs() ?? 0,
+    })
   }
 
   /** Passes the checked batches to their shards, and stops at the first unchecked one. */

@@ -10,6 +10,8 @@ import { readFetchResponse } from '#core/wire/protocol/codecs.generated.js'
 import { ByteReader } from '#core/base/bytes/byte-reader.js'
 import { nodePacker } from '#src/client/platform/node-packers.js'
 import { PackedBatches } from '#core/frontend/compression/packed-batches.js'
+import { passesQuickCheck } from '#core/frontend/compression/quick-check.js'
+import { codecs as realCodecs } from '#src/broker/gateway/unpackers.js'
 import { eventLoop } from '#src/broker/gateway/event-loop.js'
 import { anonymous, Principal } from '#core/frontend/auth/principal.js'
 import type { ProducedBatch } from '#core/frontend/shards/produce-target.js'
@@ -88,6 +90,24 @@ describe('the broker', () => {
   })
 })
 
+describe('the quick check of a small batch', () => {
+  const limits = { timestampBeforeMaxMs: 1000, timestampAfterMaxMs: 1000 }
+  const passes = (records: object[], rules = {}) => {
+    const batch = new RecordBatchView(batchAround(packs[2]!(recordsOf(records)), { count: records.length, codec: 3 }))
+    const unpack = realCodecs.quickUnpackerOf!(3)!
+    return passesQuickCheck(batch, unpack, { needsKeys: false, limits, nowMs: baseTimestamp, ...rules })
+  }
+
+  it('passes only what needs neither a refusal nor a correction', () => {
+    expect(passes([{}, { timestampDelta: -500 }])).to.equal(true)
+    expect(passes([{}], { needsKeys: true }), 'no key').to.equal(false)
+    expect(passes([{}, { timestampDelta: -5000 }]), 'too old').to.equal(false)
+    expect(passes([{}], { nowMs: baseTimestamp - 5000 }), 'too new').to.equal(false)
+    expect(passes([{}, { timestampDelta: 5 }]), 'a wrong max timestamp').to.equal(false)
+    expect(passes(Array(30).fill({ value: { text: 'x'.repeat(10_000) } })), 'too large').to.equal(false)
+  })
+})
+
 describe('compressed batches', () => {
   let fixture: GatewayFixture
   let client: RawClient
@@ -158,11 +178,12 @@ describe('compressed batches', () => {
       client.produce(partitionId, batchAround(packs[0]!(large), { count: 50_000, codec: 1 })),
       client.produce(partitionId, batchOf(2)),
       client.produce(partitionId, batchAround(packs[1]!(recordsOf([{}])), { count: 1, codec: 2 })),
+      client.produce(partitionId, batchAround(packs[2]!(recordsOf([{}, {}])), { count: 2, codec: 3 })),
     ]
     // Nothing is answered with acks 0.
     void client.produce(partitionId, batchOf(3), 0)
     sent.push(client.produce(partitionId, batchOf(4)))
     for (const { error } of await Promise.all(sent)) expect(error).to.equal(undefined)
-    expect(batchesIn(await stored()).map(({ count }) => count)).to.deep.equal([50_000, 2, 1, 3, 4])
+    expect(batchesIn(await stored()).map(({ count }) => count)).to.deep.equal([50_000, 2, 1, 2, 3, 4])
   })
 })

@@ -176,8 +176,8 @@ export abstract class FrontEndThread<
 
   private createServices(audit: AuditSink): BaseServices {
     const { config, cluster, router, metrics } = this
-    const unpackerOf = unpackersWith({ loadPackage: createRequire(import.meta.url), zlib, buffers: Buffer })
-    const codecs = { prepare: () => undefined, unpackerOf }
+    const unpackers = unpackersWith({ loadPackage: createRequire(import.meta.url), zlib, buffers: Buffer })
+    const codecs = { prepare: () => undefined, ...unpackers }
     const parts = { config, cluster, router, metrics, audit, codecs }
     return new BaseServices({
       ...parts,

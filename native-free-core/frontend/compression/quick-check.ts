@@ -1,0 +1,43 @@
+/**
+ * Checks a small compressed batch on the spot. Passing it to a thread of libuv and back costs more than unpacking it.
+ * Runs on: front-end threads. Touches: the batch (reads).
+ */
+import { isBadTime, type TimeLimits } from '#core/storage/log/bad-records.js'
+import type { Codec } from '#core/storage/log/codec-table.js'
+import { isCopied } from '#core/storage/log/copied-batch.js'
+import { batchHeaderBytes, type RecordBatchView } from '#core/storage/log/record-batch.js'
+import { RecordCheck } from '#core/storage/log/record-check.js'
+import { maxUnpackedBytes } from '#core/storage/log/unpacked-size.js'
+
+export const maxQuickPackedBytes = 64 * 1024
+const maxQuickBytes = 256 * 1024
+const check = new RecordCheck()
+
+export interface QuickRules {
+  readonly needsKeys: boolean
+  readonly limits: TimeLimits | undefined
+  readonly nowMs: number
+}
+
+/**
+ * Returns true if the records are right, and the header needs no correction. Otherwise the full check must run, which
+ * also finds the reason. The shard checks the header and the CRC either way.
+ */
+export function passesQuickCheck(batch: RecordBatchView, unpack: Codec['unpack'], rules: QuickRules): boolean {
+  const { needsKeys, limits, nowMs } = rules
+  if (isCopied(batch.view, batch.position, batch.bytes.length)) return false
+  const packed = batch.bytes.subarray(batchHeaderBytes)
+  try {
+    if (maxUnpackedBytes(batch.codec, packed, maxQuickBytes) > maxQuickBytes) return false
+    const records = unpack(packed)
+    check.needsKeys = needsKeys
+    if (check.check(records, 0, records.length, batch.recordCount) !== 'ok') return false
+    const { baseTimestamp, maxTimestamp } = batch
+    const minTimestamp = baseTimestamp + check.minDelta
+    if (baseTimestamp + check.largestDelta !== maxTimestamp || !Number.isSafeInteger(minTimestamp)) return false
+    return limits === undefined || !(isBadTime(minTimestamp, limits, nowMs) || isBadTime(maxTimestamp, limits, nowMs))
+  } catch {
+    // The bytes can't be unpacked, or a timestamp is beyond 2^53 - 1.
+    return false
+  }
+}
