@@ -81,9 +81,12 @@ export class Trial {
     const { broker, server } = this.subject
     const megabytes = (this.records * this.load.recordBytes) / 1e6
     await this.tools.command('use', { broker })
-    const before = server.cpuSeconds()
+    const [cpuBefore, requestsBefore] = [server.cpuSeconds(), this.tools.requestCount]
     const { rate, compilingPercent } = await watchCompilers(this.tools.pids, () => this.rate())
-    return { recordsPerSecond: rate, cpuMsPerMB: ((server.cpuSeconds() - before) * 1000) / megabytes, compilingPercent }
+    const cpuMs = (server.cpuSeconds() - cpuBefore) * 1000
+    const requests = this.tools.requestCount - requestsBefore
+    const perRequest = requests > 0 && { cpuUsPerRequest: (cpuMs * 1000) / requests }
+    return { recordsPerSecond: rate, cpuMsPerMB: cpuMs / megabytes, ...perRequest, compilingPercent }
   }
 
   async close(): Promise<void> {

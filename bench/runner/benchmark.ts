@@ -59,7 +59,7 @@ export interface Turn {
   readonly subject: string
   /** Measured rounds count from 1. Warm-up rounds are 0 and below. */
   readonly round: number
-  /** All runs so far. */
+  /** All measured runs so far. In a warm-up round, the warm-up runs. */
   readonly samples: readonly Sample[]
 }
 
@@ -106,6 +106,8 @@ export interface Plan {
   /** The column heads by id. The ids of our own subjects begin with `streambus`. */
   readonly subjects: Readonly<Record<string, string>>
   readonly parts: readonly Part[]
+  /** The folders of `--against`. A plan that has this field also prints its ratios. */
+  readonly checkouts?: readonly string[]
   /** Replaces the usual table in the terminal. */
   report?(samples: readonly Sample[]): string
   /** Replaces the usual table in the manual. */

@@ -5,6 +5,7 @@
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { Benchmark } from './benchmark.js'
+import { withCheckouts } from './checkouts.js'
 import { count, parseOptions } from './options.js'
 
 type Entry = readonly [about: string, load: () => Promise<{ readonly benchmark: Benchmark }>]
@@ -42,7 +43,7 @@ export const catalog: Readonly<Record<string, Entry>> = {
   access: ['rates with 10,000 ACLs, quotas and audit, and without', () => import('../fairness/access.js')],
   quotas: ['how closely a quota holds on each protocol', () => import('../quotas/benchmark.js')],
   planner: ['the planner and metadata of a modelled large cluster', () => import('../partitions/planner.js')],
-  against: ['this broker beside those of other checkouts', () => import('../single/against.js')],
+  against: ['this broker and client beside those of other checkouts', () => import('../single/against.js')],
 }
 
 /** These options don't change what is measured, so the results leave them out of their command. */
@@ -76,5 +77,7 @@ export async function loadBenchmark(name: string): Promise<Benchmark> {
 export async function planOf([name, ...args]: readonly string[]) {
   const benchmark = await loadBenchmark(name!)
   const { options, operands } = parseOptions(optionsOf(benchmark), args, benchmark.operands !== undefined)
-  return { options, plan: benchmark.plan(options, operands) }
+  const plan = benchmark.plan(options, operands)
+  if (!('against' in options)) return { options, plan }
+  return { options, plan: withCheckouts(plan, String(options.against).split(',').filter(Boolean)) }
 }

@@ -10,6 +10,8 @@ export interface Option {
   readonly mayBeZero?: true
   /** The number must be whole. */
   readonly isWhole?: true
+  /** The option may be repeated. Its texts are joined with commas. */
+  readonly isList?: true
 }
 
 export type OptionTable = Readonly<Record<string, Option>>
@@ -37,7 +39,8 @@ export function parseOptions<Table extends OptionTable>(
     else if (!Object.hasOwn(table, name)) {
       throw new UsageError(`there is no option ${word}; use --help, --${Object.keys(table).join(', --')}`)
     } else if (typeof table[name]!.default !== 'boolean') {
-      options[name] = valueOf(name, table[name]!, attached ?? left.shift())
+      const value = valueOf(name, table[name]!, attached ?? left.shift())
+      options[name] = table[name]!.isList && options[name] !== '' ? `${options[name]},${value}` : value
     } else if (attached === undefined) options[name] = true
     else throw new UsageError(`--${name} is "${attached}"; use it without a value`)
   }

@@ -20,15 +20,16 @@ export interface Rounds {
 
 /** A run that fails is recorded, and the others go on. */
 export async function measureRounds(rows: readonly Row[], stage: unknown, run: Rounds): Promise<void> {
+  const warmUps: Sample[] = []
   const alone = rows.filter((row) => row.isAlone).map((row) => [row])
   for (const group of [rows.filter((row) => !row.isAlone), ...alone]) {
     for (const [row, subject, round] of turnsOf(group, run)) {
       const startMs = performance.now()
-      const turn = { subject, round, samples: run.samples }
+      const turn = { subject, round, samples: round > 0 ? run.samples : warmUps }
       let sample = await measureOnce(row, stage, turn, run)
       if (sample.isVoid) sample = await measureOnce(row, stage, turn, run)
       if (run.signal.aborted) return
-      if (round > 0) run.samples.push(sample)
+      turn.samples.push(sample)
       run.afterRun(sample, row, (performance.now() - startMs) / 1000)
     }
     // A row that can't clean up must not cost the later rows their runs.
@@ -36,7 +37,10 @@ export async function measureRounds(rows: readonly Row[], stage: unknown, run: R
   }
 }
 
-/** Another subject goes first in each round, so that none always inherits what the row before left behind. */
+/**
+ * A run inherits what the one before left behind, such as files to delete. So another subject goes first in each round,
+ * and every second round runs backwards, which gives each subject another predecessor.
+ */
 function* turnsOf(rows: readonly Row[], run: Rounds): Generator<[Row, string, number]> {
   const sideRounds = Math.min(run.rounds, run.sideRounds || run.rounds)
   const roundsOf = (row: Row, subject: string): number =>
@@ -47,7 +51,9 @@ function* turnsOf(rows: readonly Row[], run: Rounds): Generator<[Row, string, nu
     for (const row of rows) {
       if (round <= -(row.warmUpRounds ?? 0)) continue
       const due = row.subjects.filter((id) => run.subjects.includes(id) && roundsOf(row, id) >= Math.max(1, round))
-      for (const index of due.keys()) yield [row, due[(index + round - first) % due.length]!, round]
+      const shift = round - first
+      const step = shift % 2 === 0 ? 1 : due.length - 1
+      for (const index of due.keys()) yield [row, due[(shift + index * step) % due.length]!, round]
     }
   }
 }

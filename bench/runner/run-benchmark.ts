@@ -8,10 +8,12 @@ import { releaseVersion } from '#core/version.js'
 import { abortOnSignals, endAll, runTool } from '../support/processes.js'
 import { aimsTable } from '../report/aims.js'
 import { writePages } from '../report/pages.js'
+import { ratiosTable } from '../report/ratios-table.js'
 import { captionOf, figuresTable, numberText } from '../report/tables.js'
 import { followedBy } from '../support/followed-by.js'
 import { type Part, type Places, type Plan, type Row, rowsOf, type Sample } from './benchmark.js'
 import { loadBenchmark, optionsOf, placeOptions, planOf } from './catalog.js'
+import { chosenSubjects } from './checkouts.js'
 import { namesIn, UsageError, usageOf } from './options.js'
 import { describeMachine, type Results, root, savedPath, savedResults, writeResults } from './results.js'
 import { measureRounds, type Rounds } from './rounds.js'
@@ -23,7 +25,10 @@ export async function runBenchmark(name: string, args: readonly string[]): Promi
   if (args.includes('--help')) return printHelp(name)
   const { options, plan } = await planOf([name, ...args])
   if (options.saved) return printSaved(name, args)
-  const subjects = namesIn('subjects', options.subjects, Object.keys(plan.subjects))
+  if (options.save && 'against' in options && options.against !== '') {
+    throw new UsageError('the pages show this checkout alone; with --against, use --json FILE instead of --save')
+  }
+  const subjects = chosenSubjects(plan, options.subjects)
   const rows = chosenRows(plan, options.only, subjects)
   mkdirSync(options.folder, { recursive: true })
   const folder = mkdtempSync(join(resolve(options.folder), `streambus-bench-${name}-`))
@@ -126,7 +131,8 @@ function printProgress({ round, subject, figures = {}, failed, isVoid }: Sample,
 function reportOf(plan: Plan, results: Results): string {
   const rows = rowsOf(plan)
   const tables = plan.report?.(results.samples) ?? `${figuresTable(rows, results)}\n\n${aimsTable(rows, results)}`
-  return `\n${captionOf(results)}\n\n${tables.trimEnd()}`
+  const ratios = plan.checkouts === undefined ? '' : ratiosTable(plan, results)
+  return `\n${captionOf(results)}\n\n${tables.trimEnd()}\n\n${ratios}`.trimEnd()
 }
 
 async function printSaved(name: string, args: readonly string[]): Promise<number> {

@@ -124,8 +124,8 @@ public class KafkaDriver {
     List<String> args = new ArrayList<>(List.of("--bootstrap-server", given.getOrDefault("bootstrap", bootstrap),
       "--topic", given.get("topic"), "--throughput", "-1",
       "--num-records", given.get("records"), "--warmup-records", given.get("warmUpRecords"),
-      "--payload-file", given.get("payloads"), "--reporting-interval", "100000", "--command-property", "acks=all",
-      "batch.size=" + given.get("batchBytes"), "linger.ms=" + given.get("lingerMs")));
+      "--payload-file", given.get("payloads"), "--reporting-interval", "100000", "--print-metrics",
+      "--command-property", "acks=all", "batch.size=" + given.get("batchBytes"), "linger.ms=" + given.get("lingerMs")));
     if (given.containsKey("config")) args.addAll(List.of("--command-config", given.get("config")));
     var tool = Class.forName("org.apache.kafka.tools.ProducerPerformance").getMethod("main", String[].class);
     tool.invoke(null, (Object) args.toArray(new String[0]));

@@ -2,6 +2,8 @@
  * `npm run bench -- single`: one StreamBus broker on each front end, beside Kafka, NATS and this machine's limits.
  * Runs on: main. Touches: the subjects.
  */
+import { mkdtempSync } from 'node:fs'
+import { join } from 'node:path'
 import { calibrationMs } from '#src/tools/bench/environment.js'
 import { readShares, writeShares } from '../limits/shares.js'
 import {
@@ -15,8 +17,9 @@ import {
   type Turn,
   VoidRun,
 } from '../runner/benchmark.js'
+import { againstOption, checkoutOf, isOurs, originalOf } from '../runner/checkouts.js'
 import type { OptionValues } from '../runner/options.js'
-import { warmLimitOption } from '../support/warm-jvms.js'
+import { rowWarmUpSeconds, warmLimitOption } from '../support/warm-jvms.js'
 import { figuresOf, titled } from './figures.js'
 import { Kafka, kafkaNames, KafkaSubject } from './kafka.js'
 import { machineName, MachineSubject } from './machine.js'
@@ -30,6 +33,7 @@ const options = {
   seconds: { default: 2, about: 'of each run; runs that measure latency take three times as long' },
   'warm-up': { default: 0.8, about: 'seconds before each run' },
   'warm-limit': warmLimitOption,
+  against: againstOption,
   'crash-gigabytes': { default: 0.2, about: 'of data under the start after kill -9; the aim is meant for 5' },
   streambus: { default: '', about: 'HOST:PORT of a running broker, which is measured instead of a new one' },
   kafka: { default: '', about: 'the same for Kafka' },
@@ -37,6 +41,11 @@ const options = {
 } as const
 type Options = OptionValues<typeof options>
 
+/** The first run of a load ends by deleting its topic, which makes a server compile some code again. */
+const warmUpRounds = 2
+const warmedKinds = ['produce', 'replay', 'consume', 'one-at-a-time']
+/** These compile nothing while they run, or share a JVM that other subjects warm. */
+const unwarmed = ['nats', 'nats-synced', 'kafka-synced']
 /** A subject that has failed this often is not started again. */
 const maxStarts = 4
 const startLimitMs = 240_000
@@ -53,6 +62,7 @@ export const benchmark = defineBenchmark({
       ...(!given.streambus && { 'streambus-ws': 'StreamBus on ws' }),
       ...kafkaNames,
       ...(given.kafka && { kafka: `Kafka at ${given.kafka}` }),
+      'kafka-large': 'Kafka, 1 MB batches',
       nats: given.nats ? `NATS at ${given.nats}` : `NATS ${natsVersion}`,
       // A NATS server that is already running decides itself whether it syncs.
       ...(!given.nats && { 'nats-synced': 'NATS, synced' }),
@@ -83,6 +93,7 @@ function rowFor(row: LoadRow): Row<Stage> {
     shares: row.shares ?? sharesOf(row),
     sideSubjects: ['kafka-synced', 'nats-synced', ...(row.sideSubjects ?? [])],
     needs: maximum === undefined ? [] : [maximum],
+    warmUpRounds: warmedKinds.includes(row.load.kind) ? warmUpRounds : 0,
     measure: (stage, turn) => stage.measure(row, turn),
   }
 }
@@ -113,10 +124,11 @@ class Stage {
   private topicCount = 0
   private round = 0
 
-  /** All subjects are up and warm before the first run, so each costs the others what it costs when idle. */
+  /** All subjects are up before the first run, so each costs the others what it costs when idle. */
   static async start(places: Places, ids: readonly string[], given: Options): Promise<Stage> {
+    const others = othersIn(places, given)
     const stage = new Stage(
-      new Map(Object.entries(subjectsIn(places, given)).filter(([id]) => ids.includes(id))),
+      new Map(ids.map((id) => [id, isOurs(id) ? ownSubject(id, places, given) : others[id]!])),
       given,
     )
     // The subject's first run tries again, and fails with the reason.
@@ -130,14 +142,16 @@ class Stage {
   }
 
   async measure(row: LoadRow, { subject: id, round, samples }: Turn): Promise<Figures> {
+    if (round <= 0 && unwarmed.includes(id)) return {}
     const subject = await this.bringUp(id)
     if (round > this.round) for (const one of this.subjects.values()) if (one.isUp) one.beginRound()
     this.round = round
+    const warmSeconds = rowWarmUpSeconds(this.given['warm-limit']) / warmUpRounds
     const request = {
       row,
       round,
       topic: `bench-${process.pid}-${++this.topicCount}`,
-      seconds: this.given.seconds * (row.secondsFactor ?? 1),
+      seconds: round > 0 ? this.given.seconds * (row.secondsFactor ?? 1) : warmSeconds,
       warmUpSeconds: this.given['warm-up'],
       rate: rateOf(row, round, id, samples),
     }
@@ -147,7 +161,7 @@ class Stage {
     const { failed, lost, duplicated, outOfOrder } = result.records
     if (failed || lost || duplicated || outOfOrder) throw new Error(`wrong records: ${JSON.stringify(result.records)}`)
     // A late load spoils latencies only.
-    if (result.void !== undefined && !row.figures[0]!.includes('Gc')) throw new VoidRun(result.void)
+    if (round > 0 && result.void !== undefined && !row.figures[0]!.includes('Gc')) throw new VoidRun(result.void)
     return { ...figuresOf(result), calibrationMs: calibration }
   }
 
@@ -166,13 +180,22 @@ class Stage {
   }
 }
 
-function subjectsIn(places: Places, given: Options): Record<SubjectId, Subject> {
-  const own = { ...places, crashGigabytes: given['crash-gigabytes'], warmSeconds: given.seconds < 1 ? 1 : 3 }
+function ownSubject(id: string, { folder }: Places, given: Options): Subject {
+  return new StreamBus({
+    root: checkoutOf(id),
+    folder: mkdtempSync(join(folder, 'own-')),
+    frontEnd: originalOf(id) === 'streambus-ws' ? 'ws' : 'uws',
+    address: (id === 'streambus' && given.streambus) || undefined,
+    crashGigabytes: given['crash-gigabytes'],
+    fillSeconds: given.seconds < 1 ? 1 : 3,
+  })
+}
+
+function othersIn(places: Places, given: Options): Record<string, Subject> {
   const kafka = new Kafka({ ...places, address: given.kafka || undefined, warmLimitSeconds: given['warm-limit'] })
   return {
-    streambus: new StreamBus({ ...own, frontEnd: 'uws', address: given.streambus || undefined }),
-    'streambus-ws': new StreamBus({ ...own, frontEnd: 'ws', address: undefined }),
     kafka: new KafkaSubject(kafka, false),
+    'kafka-large': new KafkaSubject(kafka, false, 1_000_000),
     'kafka-synced': new KafkaSubject(kafka, true),
     nats: new NatsSubject({ ...places, sync: 'default', address: given.nats || undefined }),
     'nats-synced': new NatsSubject({ ...places, sync: 'always', address: undefined }),

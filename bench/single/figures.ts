@@ -19,6 +19,7 @@ const titles: Readonly<Record<string, Figure>> = {
   socketSecondsPerMillion: { title: 'the socket thread, µs a record' },
   shardsPerSocketThread: { title: 'shards that a socket thread can feed', isHigherBetter: true },
   compilingPercent: { ...detail('JVMs compiling, % of a core'), isNeutral: true },
+  gcPausesPerMinute: detail('all threads, GC pauses over 1 ms a minute'),
   p50Ms: { title: 'P50, ms' },
   p99Ms: { title: 'P99, ms' },
   p999Ms: detail('P99.9, ms'),
@@ -107,12 +108,14 @@ function stageFigures({ broker, load }: RunResult): Record<string, number> {
   return Object.fromEntries(named)
 }
 
-/** Of the worst shard and of main. */
-function gcFigures({ broker }: RunResult): Record<string, number> {
+/** Of the worst shard, of main, and of all threads together. */
+function gcFigures({ broker, seconds }: RunResult): Record<string, number> {
   const threads = broker.gc ?? []
   const shards = threads.filter(({ thread }) => thread.startsWith('shard'))
   const main = threads.find(({ thread }) => thread === 'main')
   const found: Record<string, number> = {}
+  const pauses = threads.reduce((sum, { pausesOver1Ms }) => sum + pausesOver1Ms, 0)
+  if (threads.length > 0) found['gcPausesPerMinute'] = (pauses / seconds) * 60
   for (const [name, group] of [
     ['shard', shards],
     ['main', main === undefined ? [] : [main]],

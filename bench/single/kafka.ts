@@ -11,8 +11,8 @@ import { createInterface } from 'node:readline'
 import type { LatencyResult, RunResult } from '#src/tools/bench/run-result.js'
 import { freePort } from '#src/tools/bench/free-port.js'
 import { cpuSecondsOf, end, isRunning, runTool, Said, start } from '../support/processes.js'
-import { compilerMeter, warmJvms, warmLimitOption } from '../support/warm-jvms.js'
-import type { ProduceLoad } from './rows.js'
+import { compilerMeter, rowWarmUpSeconds, warmJvms, warmLimitOption } from '../support/warm-jvms.js'
+import { largeBatchBytes, type ProduceLoad } from './rows.js'
 import { type Probe, ServerProcess } from '../support/server-process.js'
 import { type Driven, ServerSubject } from './server-subject.js'
 import { cannotMeasure, type Request } from './subject.js'
@@ -32,7 +32,6 @@ const guessedBytesPerSecond = 70e6
 const guessedSyncedBatches = 700
 const firstWarmUpRecords = 100_000
 const warmUpRunSeconds = 1.5
-const laterWarmUpShare = 1 / 5
 const warmUpTimes = { warmUpSeconds: 0, seconds: 1 }
 /** No name that somebody's own topic has. */
 const consumedTopic = `bench-${process.pid}-consumed`
@@ -71,6 +70,8 @@ interface Answer {
 /** The broker and its driver; both subjects share them. */
 export class Kafka {
   server: ServerProcess | undefined
+  /** The requests that Kafka's producer tool has sent in all its runs, by its own metrics. */
+  requestCount = 0
   private driver: ChildProcess | undefined
   private answers: AsyncIterableIterator<string> | undefined
   private jars = ''
@@ -104,13 +105,6 @@ export class Kafka {
       })
     }
     await this.warm()
-    await this.warmAgain(async () => {
-      const { counted = 0, seconds = 1 } = await this.command('consume', { topic: consumedTopic, ...warmUpTimes })
-      return counted / seconds
-    })
-    for (const recordBytes of [1024, 100]) {
-      await this.inWarmUpTopic({}, (topic) => this.warmAgain(this.warmUpLoad(topic, recordBytes, 262_144)))
-    }
   }
 
   /** Starts the broker and the driver, and leaves the warm-up to the caller. */
@@ -142,7 +136,7 @@ export class Kafka {
     const copies = Math.max(1, nodes.length)
     const pids = [...this.pids, ...nodes.map(({ pid }) => pid)]
     return this.inWarmUpTopic({ partitions: copies, copies }, (topic) =>
-      warmJvms(pids, this.warmLimitSeconds, this.warmUpLoad(topic, 100, 16_384)),
+      warmJvms(pids, this.warmLimitSeconds, this.warmUpLoad(topic)),
     )
   }
 
@@ -153,19 +147,20 @@ export class Kafka {
     })
   }
 
-  /** Each new kind of load makes the JVMs compile some more. */
+  /** Each new kind of load makes the JVMs and our broker compile some more. All get the same time for it. */
   warmAgain(load: () => Promise<number>): Promise<void> {
-    return warmJvms(this.pids, this.warmLimitSeconds * laterWarmUpShare, load)
+    const seconds = rowWarmUpSeconds(this.warmLimitSeconds)
+    return warmJvms(this.pids, seconds, load, seconds)
   }
 
   private get warmLimitSeconds(): number {
     return this.options.warmLimitSeconds ?? warmLimitOption.default
   }
 
-  private warmUpLoad(topic: string, recordBytes: number, batchBytes: number): () => Promise<number> {
+  private warmUpLoad(topic: string): () => Promise<number> {
     let records = firstWarmUpRecords
     return async () => {
-      const rate = await this.produceInto(topic, recordBytes, batchBytes, 5, records, 0)
+      const rate = await this.produceInto(topic, 100, 16_384, 5, records, 0)
       records = Math.ceil(rate * warmUpRunSeconds)
       return rate
     }
@@ -197,6 +192,7 @@ export class Kafka {
     const rates = [...printed.matchAll(/([\d.]+) records\/sec/g)]
     const rate = Number(rates.at(-1)?.[1])
     if (!(rate > 0)) throw new Error(`Kafka's tool says no rate: ${printed.slice(-500)}`)
+    this.requestCount += Number(/producer-metrics:request-total:\S+ : (\d+)/.exec(printed)?.[1])
     return rate
   }
 
@@ -277,11 +273,14 @@ export class KafkaSubject extends ServerSubject {
   private readonly lastRates = new Map<string, number>()
   private readonly kafka: Kafka
   private readonly isSynced: boolean
+  private readonly batchBytes: number
 
-  constructor(kafka: Kafka, isSynced: boolean) {
+  /** `batchBytes` is for the rows that set none. */
+  constructor(kafka: Kafka, isSynced: boolean, batchBytes = largeBatchBytes) {
     super(kafka.options.folder)
     this.kafka = kafka
     this.isSynced = isSynced
+    this.batchBytes = batchBytes
   }
 
   protected get server(): ServerProcess | undefined {
@@ -342,7 +341,7 @@ export class KafkaSubject extends ServerSubject {
   }
 
   private async flatOut(request: Request, load: ProduceLoad, topic: string): Promise<RunResult> {
-    const { recordBytes, batchBytes, lingerMs } = load
+    const { recordBytes, batchBytes = this.batchBytes, lingerMs } = load
     const { seconds, warmUpSeconds: warm, row } = request
     const guess = Math.min(guessedBytesPerSecond, this.isSynced ? batchBytes * guessedSyncedBatches : Infinity)
     const rate = this.lastRates.get(row.id) ?? guess / recordBytes

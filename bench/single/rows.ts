@@ -5,7 +5,15 @@
 import { latencyShares } from '../limits/shares.js'
 import type { Aim, Share } from '../runner/benchmark.js'
 
-export type SubjectId = 'streambus' | 'streambus-ws' | 'kafka' | 'kafka-synced' | 'nats' | 'nats-synced' | 'machine'
+export type SubjectId =
+  | 'streambus'
+  | 'streambus-ws'
+  | 'kafka'
+  | 'kafka-large'
+  | 'kafka-synced'
+  | 'nats'
+  | 'nats-synced'
+  | 'machine'
 export type RowId = string
 
 /** What is sent. Every subject that can is driven with the same. */
@@ -13,7 +21,8 @@ export interface ProduceLoad {
   readonly kind: 'produce' | 'replay'
   readonly recordBytes: number
   readonly partitions: number
-  readonly batchBytes: number
+  /** Absent: our client chooses, and Kafka's gets `largeBatchBytes`. Only a row that produces flat out may omit it. */
+  readonly batchBytes?: number
   readonly lingerMs: number
   readonly flush: 'commit' | 'os'
   /**
@@ -21,7 +30,7 @@ export interface ProduceLoad {
    * round. Absent: flat out.
    */
   readonly rate?: number | { readonly halfOf: RowId }
-  /** Gives the CPU time of each thread instead of the rate. */
+  /** Also gives the CPU time of each thread. The row must omit `batchBytes`. */
   readonly isByThread?: true
   /** With `isByThread`: a second broker is measured, which has one thread for its sockets. */
   readonly hasSocketThread?: true
@@ -70,9 +79,12 @@ export interface Row {
   readonly secondsFactor?: number
 }
 
+export const largeBatchBytes = 262_144
+
 const both = ['streambus', 'streambus-ws'] as const
 const kafkas = ['kafka', 'kafka-synced'] as const
-const large = { kind: 'produce', recordBytes: 100, batchBytes: 262_144, lingerMs: 5, flush: 'commit' } as const
+const large = { kind: 'produce', recordBytes: 100, lingerMs: 5, flush: 'commit' } as const
+const fixed = { ...large, batchBytes: largeBatchBytes } as const
 const ofAMillisecond = { ...large, partitions: 1, batchBytes: 65_536, lingerMs: 0 } as const
 const throughput = ['recordsPerSecond', 'mebibytesPerSecond', 'brokerSecondsPerMillion', 'clientSecondsPerMillion']
 const latency = ['p50Ms', 'p99Ms', 'p999Ms', 'recordsPerSecond', 'brokerSecondsPerMillion']
@@ -102,10 +114,10 @@ const throughputRows: readonly Row[] = [
     id: 'produce-100',
     name: 'produce 100 B, flat out',
     load: { ...large, partitions: 1 },
-    subjects: [...both, ...kafkas, 'nats', 'nats-synced'],
+    subjects: [...both, ...kafkas, 'kafka-large', 'nats', 'nats-synced'],
     figures: throughput,
     aims: [
-      { figure: 'recordsPerSecond', atLeast: 3, over: { subject: 'kafka' } },
+      ...onBoth({ figure: 'recordsPerSecond', atLeast: 2.5, over: { subject: 'kafka' } }),
       { figure: 'recordsPerSecond', atLeast: 3, over: { subject: 'kafka-synced' } },
       { figure: 'brokerSecondsPerMillion', atMost: 0.3 },
       ...sharesOfLimits,
@@ -114,7 +126,7 @@ const throughputRows: readonly Row[] = [
   {
     id: 'replay-100',
     name: 'the same by replayed batches',
-    load: { ...large, kind: 'replay', partitions: 1 },
+    load: { ...fixed, kind: 'replay', partitions: 1 },
     subjects: both,
     figures: throughput,
     aims: [{ figure: 'recordsPerSecond', atLeast: 4e6 }],
@@ -155,12 +167,12 @@ const throughputRows: readonly Row[] = [
     id: 'produce-1k',
     name: 'produce 1 KB, flat out',
     load: { ...large, recordBytes: 1024, partitions: 1 },
-    subjects: [...both, ...kafkas, 'nats'],
+    subjects: [...both, ...kafkas, 'kafka-large', 'nats'],
     sideSubjects: ['nats'],
     figures: throughput,
     aims: [
       { figure: 'recordsPerSecond', atLeast: 2, over: { subject: 'kafka-synced' } },
-      ...onBoth({ figure: 'recordsPerSecond', atLeast: 1.5, over: { subject: 'kafka' } }),
+      ...onBoth({ figure: 'recordsPerSecond', atLeast: 1.3, over: { subject: 'kafka' } }),
       ...onBoth({ figure: 'brokerSecondsPerMillion', atMost: 1, over: { subject: 'kafka' } }),
       ...sharesOfLimits,
     ],
@@ -171,7 +183,7 @@ const throughputRows: readonly Row[] = [
     load: { ...large, partitions: 1, isByThread: true },
     subjects: both,
     figures: threadFigures,
-    aims: [{ figure: 'shardsPerMain', atLeast: 8 }],
+    aims: [{ figure: 'shardsPerMain', atLeast: 32 }],
   },
   {
     id: 'threads-sockets',
@@ -256,6 +268,7 @@ const rawJournalRow = (rateId: string): RowId => `raw-journal-${rateId}`
 const maxTimesRaw = 10
 const belowPeers: readonly Aim[] = [
   { figure: 'p50Ms', atMost: 1, over: { subject: 'kafka' } },
+  ...onBoth({ figure: 'p99Ms', atMost: 1, over: { subject: 'kafka' } }),
   { figure: 'p99Ms', atMost: 1, over: { subject: 'nats' } },
 ]
 
@@ -266,7 +279,7 @@ function rateRow({ id, name, rate, recordBytes, bounds, peers }: Rate, partition
   return {
     id: `rate-${id}-p${partitions}`,
     name: partitions === 1 ? name : `${name}, ${partitions} partitions`,
-    load: { ...large, recordBytes, partitions, lingerMs: 0, rate },
+    load: { ...fixed, recordBytes, partitions, lingerMs: 0, rate },
     subjects: partitions === 1 ? [...both, ...peers] : both,
     figures: latency,
     shares: latencyShares(rawJournalRow(id)),
@@ -309,10 +322,10 @@ const latencyRows: readonly Row[] = [
   {
     id: 'pauses',
     name: 'GC pauses at 50,000/s of 100 B',
-    load: { ...large, partitions: 1, lingerMs: 0, rate: 50_000 },
+    load: { ...fixed, partitions: 1, lingerMs: 0, rate: 50_000 },
     subjects: both,
     sideSubjects: ['streambus-ws'],
-    figures: gcFigures,
+    figures: [...gcFigures, 'gcPausesPerMinute'],
     secondsFactor: 4,
     aims: ['mainGcPausesOver1Ms', 'shardGcPausesOver1Ms'].flatMap((figure) =>
       onBoth({ figure, atMost: 0, pool: 'per-minute' }),

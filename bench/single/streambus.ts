@@ -1,6 +1,6 @@
 /**
- * StreamBus as a subject: a broker of its own on one front end, or one that runs already, driven by
- * `streambus-cli bench` in a process of its own.
+ * StreamBus as a subject: a broker of its own on one front end, or one that runs already, driven by the client
+ * of the same checkout. That is a ClientProcess for the rows without a batch size, and otherwise `streambus bench`.
  * Runs on: main. Touches: processes, a client connection, a data folder.
  */
 import { join } from 'node:path'
@@ -9,9 +9,7 @@ import { brokerConfigOf, memoryBoundBytes } from '#core/base/config/broker-confi
 import { type Admin, type Client, connect } from '#src/client/index.js'
 import type { RunResult } from '#src/tools/bench/run-result.js'
 import { freePort } from '#src/tools/bench/free-port.js'
-import { threadCpuMs } from '#src/tools/bench/process-cpu.js'
-import { threadFigures } from './figures.js'
-import { socketThreadOf } from './socket-thread.js'
+import { ClientProcess } from '../client/client-process.js'
 import { runTool } from '../support/processes.js'
 import { CrashedFolder } from './crashed-folder.js'
 import type { ProduceLoad } from './rows.js'
@@ -29,7 +27,7 @@ const unusableExitCode = 1
 const shardsSeconds = 2
 /** No name that somebody's own topic has. */
 const consumedTopic = `bench-${process.pid}-consumed`
-/** Each run has a new client, which compiles its code for this long. The peers' drivers are compiled already. */
+/** Each run of `streambus bench` has a new client, which compiles its code for this long. */
 const compilingSeconds = 3
 /** What a row may take besides its seconds: processes, connections, reading back. */
 const besidesSeconds = 60
@@ -41,8 +39,8 @@ export interface StreamBusOptions {
   /** HOST:PORT of one that runs already. */
   readonly address: string | undefined
   readonly crashGigabytes: number
-  /** Of load before the first row, and as long again for what is consumed later, from memory. */
-  readonly warmSeconds: number
+  /** How long the topic is filled that is consumed later, from memory. */
+  readonly fillSeconds: number
   /** Settings besides the front end. */
   readonly environment?: NodeJS.ProcessEnv
 }
@@ -53,12 +51,15 @@ export class StreamBus extends ServerSubject {
   private client: Client | undefined
   private crashed: CrashedFolder | undefined
   private withSocketThread: StreamBus | undefined
+  private isFilled = false
 
   private readonly options: StreamBusOptions
+  private readonly clientProcess: ClientProcess
 
   constructor(options: StreamBusOptions) {
     super(options.folder)
     this.options = options
+    this.clientProcess = new ClientProcess(options.root)
   }
 
   protected get name(): string {
@@ -71,20 +72,9 @@ export class StreamBus extends ServerSubject {
   }
 
   async start(): Promise<void> {
-    const { warmSeconds } = this.options
-    await this.startWarm()
-    await this.freshTopic(consumedTopic, 1)
-    await this.bench(['produce', '--topic', consumedTopic, '--no-verify', '--seconds', warmSeconds], warmSeconds)
-  }
-
-  private async startWarm(): Promise<void> {
-    const { address, folder, frontEnd, warmSeconds, environment } = this.options
+    const { address, folder, frontEnd, environment } = this.options
     if (address === undefined) this.server = await this.startServer(join(folder, `streambus-${frontEnd}`), environment)
     this.client = await connect({ servers: [this.address], clientName: 'bench-all' })
-    const topic = `bench-${process.pid}-warm-up`
-    const admin = await this.freshTopic(topic, 1)
-    await this.bench(['produce', '--topic', topic, '--no-verify', '--seconds', warmSeconds], warmSeconds)
-    await admin.deleteTopic(topic)
   }
 
   /** `environment`: configuration keys on top. */
@@ -97,8 +87,8 @@ export class StreamBus extends ServerSubject {
     switch (load.kind) {
       case 'produce':
       case 'replay':
-        if (load.hasSocketThread) return (await this.brokerWithSocketThread()).byThread(request, load)
-        return load.isByThread ? this.byThread(request, load) : this.produce(request, load)
+        if (load.hasSocketThread) return (await this.brokerWithSocketThread()).flatOut(request, load)
+        return load.batchBytes === undefined ? this.flatOut(request, load) : this.produce(request, load)
       case 'consume':
         return this.consume(request, load.isDecoded)
       case 'one-at-a-time':
@@ -118,7 +108,7 @@ export class StreamBus extends ServerSubject {
     const { topic, seconds, rate } = request
     const { recordBytes, batchBytes, lingerMs, partitions, flush, kind } = load
     const admin = await this.freshTopic(topic, partitions, flush)
-    const shape = ['--record-bytes', recordBytes, '--batch-bytes', batchBytes, '--linger', lingerMs]
+    const shape = ['--record-bytes', recordBytes, '--batch-bytes', batchBytes!, '--linger', lingerMs]
     const how = kind === 'replay' ? ['--replay'] : []
     const pace = rate === undefined ? [] : ['--rate', rate]
     const time = ['--seconds', seconds, '--warm-up', clientWarmUp(request)]
@@ -129,35 +119,30 @@ export class StreamBus extends ServerSubject {
     }
   }
 
-  /** Nothing is warmed up or read back, so that all CPU time belongs to the counted records. */
-  private async byThread(request: Request, load: ProduceLoad): Promise<RunResult> {
-    const { topic, seconds } = request
-    const { pid } = this.ownServer()
-    const admin = await this.freshTopic(topic, 1)
-    const shape = ['--record-bytes', load.recordBytes, '--batch-bytes', load.batchBytes, '--linger', load.lingerMs]
-    const before = threadCpuMs(pid)
-    try {
-      const time = ['--seconds', seconds, '--warm-up', 0, '--no-verify']
-      const { records } = await this.bench(['produce', '--topic', topic, ...shape, ...time], seconds)
-      const after = threadCpuMs(pid)
-      const socketId = load.hasSocketThread && socketThreadOf(pid, [...after.keys()])
-      return this.figures(request, threadFigures(pid, before, after, records.acknowledged, socketId))
-    } finally {
-      await admin.deleteTopic(topic)
-    }
+  private async flatOut(request: Request, load: ProduceLoad): Promise<RunResult> {
+    const { topic, seconds, warmUpSeconds } = request
+    const brokerPid = (load.isByThread ? this.ownServer() : this.server)?.pid
+    const given = { ...load, target: { servers: [this.address] }, brokerPid, topic, seconds, warmUpSeconds }
+    return this.figures(request, await this.clientProcess.run('flatOut', given))
   }
 
   /** Starts it on first use. */
   private async brokerWithSocketThread(): Promise<StreamBus> {
     const folder = join(this.options.folder, 'socket-thread')
     this.withSocketThread ??= new StreamBus({ ...this.options, folder, environment: { STREAMBUS_SOCKET_THREADS: '1' } })
-    if (!this.withSocketThread.isUp) await this.withSocketThread.startWarm()
+    if (!this.withSocketThread.isUp) await this.withSocketThread.start()
     return this.withSocketThread
   }
 
   private async consume(request: Request, isDecoded: boolean): Promise<RunResult> {
+    if (!this.isFilled) {
+      const { fillSeconds } = this.options
+      await this.freshTopic(consumedTopic, 1)
+      await this.bench(['produce', '--topic', consumedTopic, '--no-verify', '--seconds', fillSeconds], fillSeconds)
+      this.isFilled = true
+    }
     const how = isDecoded ? ['--decode'] : []
-    const time = ['--seconds', request.seconds, '--warm-up', request.warmUpSeconds]
+    const time = ['--seconds', request.seconds, '--warm-up', clientWarmUp(request)]
     return this.bench(['consume', '--topic', consumedTopic, ...how, ...time], request.seconds)
   }
 

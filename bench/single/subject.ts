@@ -83,7 +83,7 @@ function loadOf({ row, rate }: Request): Load {
   switch (load.kind) {
     case 'produce':
     case 'replay': {
-      const { kind, recordBytes, partitions, batchBytes, lingerMs, flush } = load
+      const { kind, recordBytes, partitions, batchBytes = 0, lingerMs, flush } = load
       const shape = { ...base, kind, recordBytes, partitions, batchBytes, lingerMs, flush }
       return rate === undefined ? shape : { ...shape, rate }
     }

@@ -12,7 +12,13 @@ export interface WarmUpRun {
   readonly compilingPercent: number
 }
 
-export const warmLimitOption = { default: 60, about: "the most seconds of load that warm Kafka's JVMs up" } as const
+export const warmLimitOption = {
+  default: 60,
+  about: "the most seconds of load that warm Kafka's JVMs up; a row warms each subject for a quarter of it",
+} as const
+
+/** How long every subject gets a row's own load before the first round. Our broker compiles for about 15 s. */
+export const rowWarmUpSeconds = (warmLimitSeconds: number): number => warmLimitSeconds / 4
 
 export const maxCompilingPercent = 10
 const maxGain = 1.1
@@ -23,17 +29,18 @@ export function isWarm(runs: readonly WarmUpRun[]): boolean {
   return last !== undefined && last.compilingPercent <= maxCompilingPercent && last.rate <= bestBefore * maxGain
 }
 
-/** Repeats `load`, which resolves with its rate. Gives up after `limitSeconds`, and prints so. */
+/** Repeats `load`, which resolves with its rate, for `minSeconds` to `limitSeconds`. Prints whether that was enough. */
 export async function warmJvms(
   pids: readonly number[],
   limitSeconds: number,
   load: () => Promise<number>,
+  minSeconds = 0,
 ): Promise<void> {
   const runs: WarmUpRun[] = []
   const startMs = performance.now()
   const seconds = (): number => (performance.now() - startMs) / 1000
   do runs.push(await watchCompilers(pids, load))
-  while (!isWarm(runs) && seconds() < limitSeconds)
+  while (seconds() < (isWarm(runs) ? minSeconds : limitSeconds))
   const steps = runs.map(({ rate, compilingPercent }) => `${Math.round(rate / 1000)} (${Math.round(compilingPercent)})`)
   const outcome = `${isWarm(runs) ? 'warm' : 'NOT WARM'} after ${seconds().toFixed(0)} s`
   console.error(`  ${outcome}; thousands of records/s (% compiling): ${steps.join(', ')}`)

@@ -34,7 +34,10 @@ describe('the aims of a benchmark', () => {
   it('compare with a peer in the same round, and take the median of those ratios', () => {
     const own = rates('produce-100', 'streambus', 3e6, 1.4e6, 4e6)
     const peer = rates('produce-100', 'kafka', 1e6, 0.4e6, 1e6)
-    expect(judged([...own, ...peer], /at least 3 x Kafka 4/)).to.deep.include({ values: [3, 3.5, 4], verdict: 'met' })
+    expect(judged([...own, ...peer], /at least 2\.5 x Kafka 4/)).to.deep.include({
+      values: [3, 3.5, 4],
+      verdict: 'met',
+    })
   })
 
   it('say by how much one is missed', () => {
