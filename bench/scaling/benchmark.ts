@@ -4,8 +4,9 @@
  */
 import { mkdtempSync } from 'node:fs'
 import { join } from 'node:path'
-import { type Client, connect } from '#src/client/index.js'
+import type { Client } from '#src/client/index.js'
 import { defineBenchmark, definePart, type Figures, type Places, placesOnly, type Row } from '../runner/benchmark.js'
+import { againstOption, checkoutOf, connectOf } from '../runner/checkouts.js'
 import { count } from '../runner/options.js'
 import { startBrokerOf } from '../single/streambus.js'
 import { followedBy } from '../support/followed-by.js'
@@ -26,6 +27,7 @@ export const benchmark = defineBenchmark({
     records: count(100_000, 'in the smaller run'),
     partitions: count(300, 'the same'),
     connections: count(100, 'the same'),
+    against: againstOption,
   },
   plan({ records, partitions, connections }) {
     const rows = [
@@ -53,7 +55,8 @@ function rowOf(id: string, size: number, job: Job): Row<Places> {
       { figure: 'manySeconds', atMost: factor, over: { figure: 'fewSeconds' } },
       { figure: 'manyMiB', atMost: factor, over: { figure: 'fewMiB' } },
     ],
-    async measure(places): Promise<Figures> {
+    async measure(own, { subject }): Promise<Figures> {
+      const places = { ...own, root: checkoutOf(subject) }
       const [fewSeconds, fewMiB] = await costOf(places, job, size)
       const [manySeconds, manyMiB] = await costOf(places, job, size * factor)
       return { fewSeconds, manySeconds, fewMiB, manyMiB }
@@ -63,6 +66,7 @@ function rowOf(id: string, size: number, job: Job): Row<Places> {
 
 async function costOf({ root, folder }: Places, job: Job, size: number): Promise<[seconds: number, addedMiB: number]> {
   const broker = await startBrokerOf(root, mkdtempSync(join(folder, 'data-')))
+  const connect = await connectOf(root)
   const clients: Client[] = []
   const open = async (): Promise<Client> => {
     const client = await connect(broker.address)
