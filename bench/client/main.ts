@@ -4,8 +4,9 @@
  */
 import { connectOf } from '../runner/checkouts.js'
 import { flatOut } from './flat-out.js'
+import { typical } from './typical.js'
 
-const loads = { flatOut }
+const loads = { flatOut, typical }
 export type Loads = typeof loads
 
 const connect = await connectOf(process.argv[2]!)

@@ -5,7 +5,7 @@
 import { mkdtempSync } from 'node:fs'
 import { join } from 'node:path'
 import { freePort } from '#src/tools/bench/free-port.js'
-import { Kafka, type KafkaOptions } from '../single/kafka.js'
+import { Kafka } from '../single/kafka.js'
 import { startBrokerOf } from '../single/streambus.js'
 import type { Places } from '../runner/benchmark.js'
 import type { Probe, ServerProcess } from '../support/server-process.js'
@@ -23,8 +23,8 @@ export async function startWithKafkaPort(
   return { broker: `127.0.0.1:${port}`, server }
 }
 
-export async function startBothBrokers(places: Places, options: Partial<KafkaOptions> = {}) {
-  const tools = new Kafka({ ...places, address: undefined, ...options })
+export async function startBothBrokers(places: Places) {
+  const tools = new Kafka({ ...places, address: undefined })
   await tools.startCold()
   return {
     tools,

@@ -22,19 +22,20 @@ const archiveRows = 'produce,first-backup,transactions,tiered-folder,tiered-s3,r
 
 /** Each benchmark has its options, its rounds, and the minutes that they take on two cores. */
 export const releaseRuns: Readonly<Record<string, readonly [args: string, rounds: number, minutes: number]>> = {
-  single: [`--only ${singleRows} --seconds 1 --side-rounds 3`, 7, 15],
+  single: [`--only ${singleRows} --seconds 1 --side-rounds 3`, 7, 26],
   cluster: [
     `--only ${clusterRows} --seconds 2 --warm-rounds 1 --failovers 3 --peer-failovers 1 --side-rounds 3`,
     7,
     6.4,
   ],
-  kafka: [`--only ${kafkaRows} --seconds 1 --side-rounds 3`, 7, 6],
-  secure: ['--seconds 1', 5, 3.5],
+  kafka: [`--only ${kafkaRows} --seconds 1 --side-rounds 3`, 7, 8],
+  secure: ['--seconds 1', 5, 4],
+  typical: ['', 6, 8],
   scaling: ['', 3, 0.7],
   groups: ['--only join,commits', 3, 2.6],
   transactions: ['--only commit-1,commit-50 --seconds 1', 3, 1.5],
   streams: ['--only append-1,append-64 --seconds 1.5', 3, 1],
-  keys: ['', 3, 1],
+  keys: ['', 3, 1.5],
   compaction: ['--keys 1000000 --seconds 2', 3, 1],
   partitions: ['--counts 3000 --skip-empty', 3, 2],
   search: ['--only scan --records 2000000', 3, 0.5],

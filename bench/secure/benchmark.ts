@@ -2,18 +2,14 @@
  * `npm run bench -- secure`: one broker with TLS and a token, beside Kafka with SASL_SSL. Each has its own client.
  * Runs on: main. Touches: both brokers, the JVM that drives Kafka, openssl.
  */
-import { join } from 'node:path'
-import type { RunResult } from '#src/tools/bench/run-result.js'
 import { type Load, Trial } from '../kafka/loads.js'
 import { machineNames, machineRows } from '../limits/machine-rows.js'
 import { writeShares } from '../limits/shares.js'
 import { defineBenchmark, definePart, type Figures, type Row } from '../runner/benchmark.js'
-import { figuresOf, titled } from '../single/figures.js'
+import { titled } from '../single/figures.js'
 import { kafkaNames } from '../single/kafka.js'
-import { clientWarmUp } from '../single/streambus.js'
 import { type SecureStage, startSecureBrokers } from './stage.js'
-import { runTool } from '../support/processes.js'
-import { warmLimitOption } from '../support/warm-jvms.js'
+import { rowWarmUpSeconds, warmLimitOption } from '../support/warm-jvms.js'
 
 const large = { batchBytes: 262_144, partitions: 1 }
 const loads: readonly Load[] = [
@@ -26,7 +22,10 @@ export const benchmark = defineBenchmark({
   options: { seconds: { default: 1.5, about: 'roughly the length of a run' }, 'warm-limit': warmLimitOption },
   plan({ seconds, 'warm-limit': warmLimitSeconds }) {
     const part = definePart<SecureStage>({
-      rows: [...loads.map((load) => rowOf(load, seconds)), ...machineRows('raw-segment', 'loopback')],
+      rows: [
+        ...loads.map((load) => rowOf(load, seconds, rowWarmUpSeconds(warmLimitSeconds))),
+        ...machineRows('raw-segment', 'loopback'),
+      ],
       start: (places) => startSecureBrokers(places, warmLimitSeconds),
       stop: ({ kafka }) => kafka.server!.stop('SIGKILL'),
     })
@@ -34,7 +33,7 @@ export const benchmark = defineBenchmark({
   },
 })
 
-function rowOf(load: Load, seconds: number): Row<SecureStage> {
+function rowOf(load: Load, seconds: number, warmSeconds: number): Row<SecureStage> {
   let trial: Trial | undefined
   return {
     id: load.id,
@@ -45,10 +44,11 @@ function rowOf(load: Load, seconds: number): Row<SecureStage> {
     shares: writeShares(load.recordBytes),
     aims: [{ figure: 'recordsPerSecond', atLeast: 1, over: { subject: 'kafka' } }],
     warmUpRounds: 1,
-    async measure(stage, { subject }) {
-      if (subject === 'streambus') return produceToStreamBus(stage, load, seconds)
+    async measure(stage, { subject, round }) {
+      if (subject === 'streambus') return produceToStreamBus(stage, load, round > 0 ? seconds : warmSeconds)
       if (trial === undefined) {
-        trial = new Trial(stage.kafka, load, stage.kafkaSubject, seconds)
+        const server = stage.kafka.server!
+        trial = new Trial(stage.kafka, load, { broker: server.address, server, synced: 'no' }, seconds)
         await trial.prepare()
         return {}
       }
@@ -59,10 +59,7 @@ function rowOf(load: Load, seconds: number): Row<SecureStage> {
   }
 }
 
-async function produceToStreamBus({ places, env }: SecureStage, load: Load, seconds: number): Promise<Figures> {
-  const shape = ['--record-bytes', load.recordBytes, '--batch-bytes', load.batchBytes, '--linger', 5, '--partitions', 1]
-  const warmUp = clientWarmUp({ seconds, warmUpSeconds: 0 })
-  const args = ['bench', 'produce', ...shape, '--seconds', seconds, '--warm-up', warmUp, '--json']
-  const out = await runTool(process.execPath, [join(places.root, 'bin/streambus.js'), ...args.map(String)], { env })
-  return figuresOf(JSON.parse(out) as RunResult)
+function produceToStreamBus({ server, client, target }: SecureStage, load: Load, seconds: number): Promise<Figures> {
+  const shape = { recordBytes: load.recordBytes, partitions: load.partitions, lingerMs: 5, flush: 'commit' } as const
+  return client.run('flatOut', { ...shape, target, brokerPid: server.pid, topic: load.id, seconds, warmUpSeconds: 0.8 })
 }

@@ -4,25 +4,51 @@
  */
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import type { ConnectOptions } from '#src/client/index.js'
 import { freePort } from '#src/tools/bench/free-port.js'
-import type { Subject } from '../kafka/loads.js'
+import { ClientProcess } from '../client/client-process.js'
 import type { Places } from '../runner/benchmark.js'
 import { Kafka, type KafkaOptions } from '../single/kafka.js'
 import { isReady, startBrokerOf } from '../single/streambus.js'
 import { runTool } from '../support/processes.js'
+import type { Probe, ServerProcess } from '../support/server-process.js'
 
 export interface SecureStage {
   readonly places: Places
-  /** Makes the command line reach the broker. */
-  readonly env: NodeJS.ProcessEnv
+  readonly server: ServerProcess
+  readonly client: ClientProcess
+  readonly target: ConnectOptions
   readonly kafka: Kafka
-  readonly kafkaSubject: Subject
+}
+
+/** One certificate and one login, which every broker accepts. */
+export interface Security {
+  /** The settings of our broker, and how to ask whether it is ready. */
+  readonly environment: NodeJS.ProcessEnv
+  readonly probe: Probe
+  /** The settings of Kafka's broker. */
+  readonly brokerLines: readonly string[]
+  /** The file with the settings of Java's client. */
+  readonly config: string
+  targetOf(server: ServerProcess): ConnectOptions
 }
 
 const login = 'org.apache.kafka.common.security.plain.PlainLoginModule required'
 
 export async function startSecureBrokers(places: Places, warmLimitSeconds: number): Promise<SecureStage> {
-  const { root, folder } = places
+  const security = await createSecurity(places)
+  const server = await startBrokerOf(
+    places.root,
+    join(places.folder, 'streambus'),
+    security.environment,
+    security.probe,
+  )
+  const kafka = await startSecureKafka({ ...places, warmLimitSeconds }, security)
+  await kafka.warm()
+  return { places, server, client: new ClientProcess(places.root), target: security.targetOf(server), kafka }
+}
+
+export async function createSecurity({ root, folder }: Places): Promise<Security> {
   const [certificate, key, tokens] = [join(folder, 'tls.crt'), join(folder, 'tls.key'), join(folder, 'tokens.yaml')]
   const name = ['-subj', '/CN=localhost', '-addext', 'subjectAltName=IP:127.0.0.1']
   await runTool('openssl', [
@@ -39,47 +65,48 @@ export async function startSecureBrokers(places: Places, warmLimitSeconds: numbe
   ])
   const create = ['token', 'create', '--name', 'bench', '--roles', 'admin', '--add-to', tokens]
   const token = (await runTool(process.execPath, [join(root, 'bin/streambus.js'), ...create])).trim()
-  const security = {
+  const environment = {
     STREAMBUS_TLS_CERTIFICATE_FILE: certificate,
     STREAMBUS_TLS_KEY_FILE: key,
     STREAMBUS_TOKENS_FILE: tokens,
   }
-  const probe = { ...isReady, ca: readFileSync(certificate) }
-  const { address } = await startBrokerOf(root, join(folder, 'streambus'), security, probe)
-  const env = {
-    ...process.env,
-    STREAMBUS_SERVER: `wss://${address}`,
-    STREAMBUS_TLS_CA: certificate,
-    STREAMBUS_TOKEN: token,
-  }
-  return { places, env, ...(await startKafka({ ...places, warmLimitSeconds }, certificate, key, token)) }
-}
-
-/** Topics are created over the plain listener. Only the producer uses the other one. */
-async function startKafka(places: Omit<KafkaOptions, 'address'>, certificate: string, key: string, password: string) {
-  const [keyStore, config] = [join(places.folder, 'kafka.pem'), join(places.folder, 'producer.properties')]
-  writeFileSync(keyStore, readFileSync(key, 'utf8') + readFileSync(certificate, 'utf8'))
-  const secure = `127.0.0.1:${await freePort()}`
+  const ca = readFileSync(certificate, 'utf8')
+  const [keyStore, config] = [join(folder, 'kafka.pem'), join(folder, 'client.properties')]
+  writeFileSync(keyStore, readFileSync(key, 'utf8') + ca)
   const clientLines = [
     'security.protocol=SASL_SSL',
     'sasl.mechanism=PLAIN',
-    `sasl.jaas.config=${login} username="bench" password="${password}";`,
+    `sasl.jaas.config=${login} username="bench" password="${token}";`,
     'ssl.truststore.type=PEM',
     `ssl.truststore.location=${certificate}`,
   ]
   writeFileSync(config, clientLines.join('\n'))
   const brokerLines = [
     'sasl.enabled.mechanisms=PLAIN',
-    `listener.name.sasl_ssl.plain.sasl.jaas.config=${login} user_bench="${password}";`,
+    `listener.name.sasl_ssl.plain.sasl.jaas.config=${login} user_bench="${token}";`,
+    'group.initial.rebalance.delay.ms=0',
     'ssl.keystore.type=PEM',
     `ssl.keystore.location=${keyStore}`,
   ]
+  const targetOf = ({ address }: ServerProcess): ConnectOptions => ({
+    servers: [`wss://${address}`],
+    tls: { ca },
+    token,
+  })
+  return { environment, probe: { ...isReady, ca: Buffer.from(ca) }, brokerLines, config, targetOf }
+}
+
+/** Kafka keeps its plain listener for the driver's own commands. The loads use the one in `options.producer`. */
+export async function startSecureKafka(
+  places: Omit<KafkaOptions, 'address'>,
+  { brokerLines, config }: Security,
+): Promise<Kafka> {
+  const secure = `127.0.0.1:${await freePort()}`
   const adapt = (properties: string): string =>
     properties
       .replaceAll('listeners=', `listeners=SASL_SSL://${secure},`)
       .replace('protocol.map=', 'protocol.map=SASL_SSL:SASL_SSL,') + brokerLines.join('\n')
   const kafka = new Kafka({ ...places, address: undefined, adapt, producer: { bootstrap: secure, config } })
   await kafka.startCold()
-  await kafka.warm()
-  return { kafka, kafkaSubject: { broker: kafka.server!.address, server: kafka.server!, synced: 'no' } as const }
+  return kafka
 }

@@ -1,12 +1,15 @@
 // Drives Apache Kafka from one warm JVM: a command a line on stdin, an answer of one line of JSON on stdout. It runs
 // Kafka's own producer tool, and loops of its own with Kafka's own client where the tool measures too coarsely (whole
 // milliseconds, counted from the call) or needs a consumer group first. Ends when stdin does.
-// java -cp 'JARS/*' KafkaDriver.java BOOTSTRAP
+// java -cp 'JARS/*' KafkaDriver.java BOOTSTRAP [FILE_OF_CLIENT_SETTINGS]
 // A command: VERB and name=value, separated by tabs.
 import java.io.BufferedReader;
 import java.io.ByteArrayOutputStream;
 import java.io.InputStreamReader;
 import java.io.PrintStream;
+import java.nio.ByteBuffer;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -17,9 +20,14 @@ import java.util.Map;
 import java.util.Properties;
 import java.util.Random;
 import java.util.concurrent.Callable;
+import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.BooleanSupplier;
+import org.HdrHistogram.Recorder;
 import org.apache.kafka.clients.admin.Admin;
 import org.apache.kafka.clients.admin.AlterConfigOp;
 import org.apache.kafka.clients.admin.ConfigEntry;
@@ -35,7 +43,10 @@ import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.config.ConfigResource;
 import org.apache.kafka.common.serialization.ByteArrayDeserializer;
 import org.apache.kafka.common.serialization.ByteArraySerializer;
+import org.apache.kafka.common.serialization.StringDeserializer;
+import org.apache.kafka.common.serialization.StringSerializer;
 import org.apache.kafka.common.utils.Exit;
+import org.apache.kafka.common.utils.Utils;
 
 public class KafkaDriver {
   /** A command with `broker` changes it, so one warm JVM can drive several brokers. */
@@ -49,7 +60,7 @@ public class KafkaDriver {
     System.setOut(new PrintStream(printed, true));
     Exit.setExitProcedure((code, message) -> { throw new IllegalStateException("the tool ended with " + code + ": " + message); });
     BufferedReader commands = new BufferedReader(new InputStreamReader(System.in));
-    try (Admin admin = Admin.create(Map.of("bootstrap.servers", bootstrap))) {
+    try (Admin admin = Admin.create(settingsIn(args.length > 1 ? args[1] : null))) {
       for (String line; (line = commands.readLine()) != null; ) {
         printed.reset();
         String answer;
@@ -72,7 +83,10 @@ public class KafkaDriver {
       given.put(words[i].substring(0, at), words[i].substring(at + 1));
     }
     bootstrap = given.getOrDefault("broker", bootstrap);
-    if (given.containsKey("broker")) admin = admins.computeIfAbsent(bootstrap, (at) -> Admin.create(Map.of("bootstrap.servers", at)));
+    if (given.containsKey("broker")) {
+      Properties settings = settingsIn(given.get("config"));
+      admin = admins.computeIfAbsent(bootstrap, (at) -> Admin.create(settings));
+    }
     switch (words[0]) {
       case "use": return "{}";
       case "consumer-tool": return consumerTool(given, printed);
@@ -82,6 +96,7 @@ public class KafkaDriver {
       case "rate": return rate(given);
       case "consume": return consume(given);
       case "one": return one(given);
+      case "typical": return new Typical(given).measure(admin);
       case "transactions": return transactions(given);
       case "copy": return copy(given);
       case "failover": return failover(admin, given);
@@ -94,9 +109,16 @@ public class KafkaDriver {
     }
   }
 
+  /** The settings of a client of the current broker. `file` may be null. */
+  static Properties settingsIn(String file) throws Exception {
+    Properties settings = file == null ? new Properties() : Utils.loadProps(file);
+    settings.put("bootstrap.servers", bootstrap);
+    return settings;
+  }
+
   static String create(Admin admin, Map<String, String> given) throws Exception {
     Map<String, String> configs = new HashMap<>(Map.of("file.delete.delay.ms", "500"));
-    if (given.get("synced").equals("yes")) configs.put("flush.messages", "1");
+    if ("yes".equals(given.get("synced"))) configs.put("flush.messages", "1");
     NewTopic topic = new NewTopic(given.get("topic"), Integer.parseInt(given.get("partitions")),
       Short.parseShort(given.getOrDefault("copies", "1")));
     admin.createTopics(List.of(topic.configs(configs))).all().get();
@@ -255,6 +277,140 @@ public class KafkaDriver {
     return String.format(Locale.ROOT, "{\"records\":%d,\"counted\":%d,\"failed\":0,\"seconds\":%.4f,\"latency\":%s}", all, count, seconds, text);
   }
 
+  // ---- producers and a group, for bench/typical
+
+  /** The load of bench/client/typical.ts, with lz4. Each producer and each member has its own thread. */
+  static class Typical {
+    final Map<String, String> given;
+    final String topic;
+    final int partitions, members, producerCount, rate;
+    final String[][] orders;
+    final List<KafkaProducer<String, String>> producers = new ArrayList<>();
+    final List<Future<?>> readers = new ArrayList<>();
+    final ExecutorService threads = Executors.newCachedThreadPool();
+    final Recorder latenciesNs = new Recorder(3);
+    /** The sum of the numbers that were written, less those that were read. */
+    final AtomicLong unreadSum = new AtomicLong();
+    final AtomicLong sent = new AtomicLong(), read = new AtomicLong(), joined = new AtomicLong();
+    final long[] sentBy;
+    volatile boolean isOver;
+    volatile Exception failure;
+
+    Typical(Map<String, String> given) throws Exception {
+      this.given = given;
+      topic = given.get("topic");
+      partitions = Integer.parseInt(given.get("partitions"));
+      members = Integer.parseInt(given.get("members"));
+      producerCount = Integer.parseInt(given.get("producers"));
+      rate = Integer.parseInt(given.get("rate"));
+      orders = Files.readAllLines(Path.of(given.get("orders"))).stream().map((line) -> line.split("\t")).toArray(String[][]::new);
+      sentBy = new long[producerCount];
+    }
+
+    String measure(Admin admin) throws Exception {
+      create(admin, given);
+      try {
+        for (int i = 0; i < members; i++) readers.add(threads.submit(this::readAlong));
+        Properties settings = settingsIn(given.get("config"));
+        settings.putAll(Map.of("compression.type", "lz4", "linger.ms", given.get("lingerMs"), "buffer.memory", given.get("bufferBytes")));
+        for (int i = 0; i < producerCount; i++) producers.add(new KafkaProducer<>(settings, new StringSerializer(), new StringSerializer()));
+        for (var producer : producers) producer.partitionsFor(topic);
+        if (!await(() -> joined.get() == members)) throw new IllegalStateException("the members got no equal shares in 30 s");
+        run(Double.parseDouble(given.get("warmUpSeconds")));
+        return run(Double.parseDouble(given.get("seconds")));
+      } finally {
+        isOver = true;
+        for (var producer : producers) producer.close(Duration.ofSeconds(1));
+        threads.shutdown();
+        threads.awaitTermination(30, TimeUnit.SECONDS);
+        admin.deleteTopics(List.of(topic)).all().get();
+      }
+    }
+
+    String run(double seconds) throws Exception {
+      long sentBefore = sent.get(), cpuBefore = brokerCpuMs(), start = System.nanoTime();
+      List<Callable<Void>> writers = new ArrayList<>();
+      for (var producer : producers) writers.add(() -> write(producers.indexOf(producer), start, start + (long) (seconds * 1e9)));
+      for (var writer : threads.invokeAll(writers)) writer.get();
+      if (!await(() -> read.get() == sent.get())) throw new IllegalStateException("the group read " + read + " of " + sent + " records");
+      if (unreadSum.get() != 0) throw new IllegalStateException("the group read other records than were written");
+      double took = (System.nanoTime() - start) / 1e9;
+      var found = latenciesNs.getIntervalHistogram();
+      return String.format(Locale.ROOT, "{\"counted\":%d,\"seconds\":%.4f,\"brokerSeconds\":%.3f,\"latency\":{\"p50Ms\":%.3f,\"p99Ms\":%.3f}}",
+        sent.get() - sentBefore, took, (brokerCpuMs() - cpuBefore) / 1e3, found.getValueAtPercentile(50) / 1e6, found.getValueAtPercentile(99) / 1e6);
+    }
+
+    Void write(int id, long start, long end) {
+      var producer = producers.get(id);
+      long count = 0, sum = 0;
+      for (;; count++) {
+        long due = rate == 0 ? System.nanoTime() : start + (count * producerCount + id) * 1000 / rate * 1_000_000L;
+        if (due >= end) break;
+        while (rate > 0 && System.nanoTime() < due) LockSupport.parkNanos(due - System.nanoTime());
+        long number = (sentBy[id] + count) * producerCount + id;
+        String[] order = orders[(int) (number % orders.length)];
+        var record = new ProducerRecord<>(topic, order[0], order[1]);
+        record.headers().add("trace", ByteBuffer.allocate(16).putLong(number).putLong(due).array());
+        producer.send(record, (stored, error) -> { if (error != null) failure = error; });
+        sum += number;
+      }
+      producer.flush();
+      sentBy[id] += count;
+      unreadSum.addAndGet(sum);
+      sent.addAndGet(count);
+      return null;
+    }
+
+    Void readAlong() throws Exception {
+      Properties settings = settingsIn(given.get("config"));
+      // The first member learns of the second by a heartbeat, which by default would delay each run by 3 s.
+      settings.putAll(Map.of("group.id", topic, "auto.offset.reset", "earliest", "heartbeat.interval.ms", "500"));
+      long[] nextNumbers = new long[partitions * producerCount];
+      try (var consumer = new KafkaConsumer<>(settings, new StringDeserializer(), new StringDeserializer())) {
+        consumer.subscribe(List.of(topic));
+        while (!isOver && consumer.assignment().size() != partitions / members) consumer.poll(Duration.ofMillis(20));
+        joined.incrementAndGet();
+        while (!isOver) {
+          var polled = consumer.poll(Duration.ofMillis(100));
+          long now = System.nanoTime(), sum = 0;
+          for (var record : polled) sum += check(record, nextNumbers, now);
+          unreadSum.addAndGet(-sum);
+          read.addAndGet(polled.count());
+        }
+      }
+      return null;
+    }
+
+    /** Returns the record's number. See OrderCheck in bench/typical/orders.ts. */
+    long check(ConsumerRecord<String, String> record, long[] nextNumbers, long now) {
+      ByteBuffer trace = ByteBuffer.wrap(record.headers().lastHeader("trace").value());
+      long number = trace.getLong();
+      latenciesNs.recordValue(now - trace.getLong());
+      String[] order = orders[(int) (number % orders.length)];
+      if (!order[0].equals(record.key()) || !order[1].equals(record.value())) {
+        throw new IllegalStateException("record " + number + " differs from what was written");
+      }
+      int index = record.partition() * producerCount + (int) (number % producerCount);
+      if (number < nextNumbers[index]) throw new IllegalStateException("record " + number + " came twice or out of order");
+      nextNumbers[index] = number + 1;
+      return number;
+    }
+
+    /** Returns false after 30 s. Throws the error of a producer or a member. */
+    boolean await(BooleanSupplier holds) throws Exception {
+      for (long start = System.nanoTime(); System.nanoTime() - start < 30e9; Thread.sleep(1)) {
+        if (failure != null) throw failure;
+        for (var reader : readers) if (reader.isDone()) reader.get();
+        if (holds.getAsBoolean()) return true;
+      }
+      return false;
+    }
+
+    long brokerCpuMs() {
+      return ProcessHandle.of(Long.parseLong(given.get("brokerPid"))).orElseThrow().info().totalCpuDuration().orElseThrow().toMillis();
+    }
+  }
+
   // ---- transactions, for bench/transactions
 
   static KafkaProducer<byte[], byte[]> producerWith(Map<String, Object> more) {
@@ -277,7 +433,7 @@ public class KafkaDriver {
         List<Long> latencies = new ArrayList<>();
         try (var producer = producerWith(Map.of("transactional.id", id, "buffer.memory", 1 << 20))) {
           producer.initTransactions();
-          ready.await(60, java.util.concurrent.TimeUnit.SECONDS);
+          ready.await(60, TimeUnit.SECONDS);
           long start = System.nanoTime() + 500_000_000L;
           for (long now = System.nanoTime(); now - start < seconds * 1e9; now = System.nanoTime()) {
             producer.beginTransaction();

@@ -49,6 +49,8 @@ export interface KafkaOptions {
   readonly cache: string
   /** HOST:PORT of one that runs already. */
   readonly address: string | undefined
+  /** The file with the settings that a client needs to log in at `address`. */
+  readonly config?: string
   readonly warmLimitSeconds?: number
   /** Changes the broker's properties. */
   readonly adapt?: (properties: string) => string
@@ -110,14 +112,14 @@ export class Kafka {
   /** Starts the broker and the driver, and leaves the warm-up to the caller. */
   async startCold(): Promise<void> {
     this.jars = await fetchJars(this.options)
-    const { address, folder, root } = this.options
+    const { address, folder, root, config } = this.options
     if (address === undefined && this.server?.isRunning !== true) {
       this.server = await this.startServer(mkdtempSync(join(folder, 'kafka-')))
     }
     if (this.driver !== undefined) await end(this.driver)
     const bootstrap = address ?? this.server!.address
     const source = join(root, 'bench/single/KafkaDriver.java')
-    const args = [...collector, '-Xmx1G', '-cp', `${this.jars}/*`, source, bootstrap]
+    const args = [...collector, '-Xmx1G', '-cp', `${this.jars}/*`, source, bootstrap, ...(config ? [config] : [])]
     this.driver = start('java', args, { cwd: folder, stdio: ['pipe', 'pipe', 'pipe'] })
     this.driver.stdin!.on('error', () => undefined)
     const said = new Said(this.driver)

@@ -544,6 +544,7 @@ export const parts: readonly Part[] = [
     steps: {
       timed: [
         'npm run bench -- short',
+        'npm run bench -- typical --subjects streambus --against . --rounds 1 --seconds 0.3 --warm-limit 1',
         'npm run bench -- gate --tolerance 60 --rounds 7',
         'npm run bench -- slo --repeat 1 --seconds 1 --warm-up 1 --loosen 4',
       ],

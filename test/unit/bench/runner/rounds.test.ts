@@ -35,6 +35,19 @@ describe('the rounds of a benchmark', () => {
     expect((await run([rowOf('a'), rowOf('b')])).order).to.equal('a1x a1y b1x b1y a2y a2x b2y b2x')
   })
 
+  it('give three subjects each of their six orders', async () => {
+    const subjects = ['x', 'y', 'z']
+    const { order } = await run([rowOf('a', { subjects, roundsOf: () => 6 })], subjects)
+    expect(order.replace(/ ?a\d/g, '').match(/.../g)).to.have.members(['xyz', 'xzy', 'yxz', 'yzx', 'zxy', 'zyx'])
+  })
+
+  it('show a warm-up the earlier warm-ups, and a measured run only the measured ones', async () => {
+    const seen: number[][] = []
+    const measure: Row['measure'] = async (_, { samples }) => ({ n: seen.push(samples.map(({ round }) => round)) })
+    await run([rowOf('a', { measure, warmUpRounds: 2 })], ['x'])
+    expect(seen).to.deep.equal([[], [-1], [], [1]])
+  })
+
   it('keep no figure of a warm-up, and measure a disturbing row after the others', async () => {
     const alone = rowOf('f', { isAlone: true, roundsOf: () => 3 })
     const { order, samples } = await run([alone, rowOf('a', { warmUpRounds: 1 }), rowOf('b')], ['x'])
@@ -79,6 +92,8 @@ describe('the command line of a benchmark', () => {
     '--seconds --save': '--seconds needs a value',
     '--save=no': '--save is "no"; use it without a value',
     '--saved --only fast': '--saved prints the whole saved run; use it without --only',
+    '--against nowhere': 'nowhere has no dist/cli.js',
+    '--against . --save': 'use --json FILE instead of --save',
     '--only fast': '--only has "fast"; use produce-100, ',
     '--subjects redis': '--subjects has "redis"; use streambus, ',
     '--only replay-100 --subjects nats': 'no row of replay-100 measures nats',
