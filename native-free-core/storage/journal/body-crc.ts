@@ -8,6 +8,7 @@ import type { Crc32c } from './commit-format.js'
 const minKnownBytes = 8192
 /** A CRC is a polynomial over GF(2), whose constant term is the highest bit. */
 const polynomial = 0x82f63b78
+const xToThe0 = 1 << 31
 const xToThe8 = 0x0080_0000
 /** Element n is x^(8 * 2^n). Multiplying a CRC by it accounts for 2^n bytes that follow. */
 const shifts = new Int32Array(31)
@@ -22,10 +23,22 @@ function multiply(one: number, other: number): number {
   return product
 }
 
+/** Element 256 * n + digit accounts for digit * 256^n bytes. It is 0 until it is first needed. */
+const digitShifts = new Int32Array(4 * 256)
+
+function shiftFor(digit: number, n: number): number {
+  let product = xToThe0
+  for (let bit = 0; bit < 8; bit++) if (((digit >> bit) & 1) === 1) product = multiply(shifts[8 * n + bit]!, product)
+  return product
+}
+
 /** Returns the CRC of two runs of bytes, one after the other, from the CRC of each. */
 function join(first: number, second: number, secondBytes: number): number {
   let crc = first | 0
-  for (let n = 0; secondBytes >>> n !== 0; n++) if (((secondBytes >>> n) & 1) === 1) crc = multiply(shifts[n]!, crc)
+  for (let n = 0, rest = secondBytes; rest !== 0; n++, rest >>>= 8) {
+    const digit = rest & 255
+    if (digit !== 0) crc = multiply((digitShifts[256 * n + digit] ||= shiftFor(digit, n)), crc)
+  }
   return (crc ^ second) >>> 0
 }
 
