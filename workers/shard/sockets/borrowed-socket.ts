@@ -200,6 +200,7 @@ export class BorrowedSocket extends SentBatches implements ResponseListener {
     }
     const isIntact = socket.writable
     this.phase = 'ended'
+    this.frames.clear()
     socket.destroy()
     this.board.report(this.usage, 0)
     this.host.ended(this, isIntact ? rest : undefined)

@@ -30,6 +30,8 @@ export class ShardSockets {
   readonly turns: ThreadGate
   /** Asks for a turn of the shard, once all sockets have been read. */
   readonly wake: () => void
+  /** Without a living socket, V8 forgets their shape and throws away the compiled code of the shard's whole turn. */
+  lastEnded: BorrowedSocket | undefined
   private readonly say: (message: FromShard) => void
   private readonly sockets = new Set<BorrowedSocket>()
   private readonly unflushed: BorrowedSocket[] = []
@@ -115,6 +117,7 @@ export class ShardSockets {
 
   ended(socket: BorrowedSocket, rest: LoanRest | undefined): void {
     this.sockets.delete(socket)
+    this.lastEnded = socket
     this.wake()
     this.metrics.writer.publish(Number.POSITIVE_INFINITY)
     this.say({ kind: 'loanEnded', frontEnd: socket.frontEnd, id: socket.loan.id, rest })
