@@ -1,6 +1,7 @@
 /**
  * `npm run trace:sync`: a broker under strace, to see for each acknowledgement the synced write that completed before
- * it. Then a canary, whose commits are written without O_DSYNC: it must be caught.
+ * it, for our client and for a Kafka producer whose socket a shard reads.
+ * Then a canary, whose commits are written without O_DSYNC: it must be caught.
  *
  * From the order of the system calls:
  *   - every commit goes through a descriptor that was opened with O_DSYNC,
@@ -18,6 +19,10 @@ import { Api } from '#core/wire/protocol/codecs.generated.js'
 import { EntryType } from '#core/storage/journal/entry-format.js'
 import { MessageFlag, messageHeaderBytes } from '#core/wire/protocol/frame.js'
 import { connect } from '#src/client/index.js'
+import { KafkaClient } from '../support/kafka-client.js'
+import { batchOf, metricAt } from '../support/kafka-fixture.js'
+import { onShards } from '../support/kafka-lane.js'
+import { until } from '../support/until.js'
 import { checkOptions } from '../support/options.js'
 import { freePort } from '#src/tools/bench/free-port.js'
 import { BrokerProcess } from './broker-process.js'
@@ -98,6 +103,11 @@ function acknowledgementsIn(sent: Buffer): number {
   return count
 }
 
+/** The name of the topic, followed by the count of one partition, as only Kafka's responses to Produce have it. */
+function kafkaAcknowledgementsIn(sent: Buffer): number {
+  return sent.toString('latin1').split('\x07traced\x02\0\0\0').length - 1
+}
+
 interface Figures {
   commits: number
   batches: number
@@ -137,7 +147,8 @@ function judgeOrder(
   const figures: Figures = { commits: commits.length, batches: 0, acknowledged: 0, frames: 0 }
   for (const { batches } of commits) figures.batches += batches
   for (const send of sends) {
-    const acknowledged = acknowledgementsIn(bytesOf(send.text))
+    const sent = bytesOf(send.text)
+    const acknowledged = acknowledgementsIn(sent) + kafkaAcknowledgementsIn(sent)
     if (acknowledged === 0) continue
     figures.frames++
     figures.acknowledged += acknowledged
@@ -167,18 +178,36 @@ async function produce(port: number): Promise<void> {
   await client.close()
 }
 
+/** Returns the number of acknowledged batches. */
+async function produceOverKafka(port: number, kafkaPort: number): Promise<number> {
+  const client = await KafkaClient.connect(`127.0.0.1:${kafkaPort}`)
+  let count = 0
+  await until(
+    'a shard has read the socket',
+    async () => {
+      await Promise.all(Array.from({ length: 130 }, () => client.produce('traced', batchOf(['x']), count++ % 2)))
+      return (await metricAt(port, onShards)) >= recordCount
+    },
+    120_000,
+  )
+  client.close()
+  return count
+}
+
 /** Throws when an acknowledgement came too early. */
-async function traceBroker(isCanary: boolean): Promise<Figures> {
+async function traceBroker(isCanary: boolean, shards = 1): Promise<Figures> {
   const folder = mkdtempSync(join(tmpdir(), 'streambus-trace-'))
   const tracePath = join(folder, 'trace')
-  const port = await freePort()
+  const [port, kafkaPort] = [await freePort(), isCanary ? -1 : await freePort()]
+  let kafkaCount = 0
   const environment = { STREAMBUS_TEST_SIDE_FILE: join(folder, 'side'), STREAMBUS_TEST_NO_DSYNC: '1' }
   const broker = new BrokerProcess(
     {
       dataFolder: join(folder, 'data'),
       port,
-      shards: 1,
-      journalMemoryBytes: 4 << 20,
+      kafkaPort,
+      shards,
+      journalMemoryBytes: shards * (4 << 20),
       ...(isCanary ? { diskModule } : {}),
     },
     isCanary ? environment : {},
@@ -188,12 +217,14 @@ async function traceBroker(isCanary: boolean): Promise<Figures> {
   try {
     await broker.ready
     await produce(port)
+    if (!isCanary) kafkaCount = await produceOverKafka(port, kafkaPort)
   } finally {
     await broker.stop()
   }
   let figures: Figures | undefined
   try {
     figures = judge(readTrace(tracePath))
+    if (figures.acknowledged <= kafkaCount) throw new Error('the trace lacks acknowledgements')
     return figures
   } finally {
     if (figures !== undefined || isCanary) rmSync(folder, { recursive: true })
@@ -217,12 +248,15 @@ async function main(): Promise<void> {
     console.log('left out: trace:sync, because strace is missing; get it with: apt-get install strace')
     return
   }
-  const figures = await traceBroker(false)
-  if (figures.acknowledged === 0 || figures.commits === 0) throw new Error('the trace shows no acknowledgement')
-  console.log(
-    `trace:sync: ${figures.acknowledged} acknowledgements in ${figures.frames} frames, each after the return of the ` +
-      `O_DSYNC write that holds it; ${figures.commits} commits with ${figures.batches} batches`,
-  )
+  for (const shards of [1, 4]) {
+    const figures = await traceBroker(false, shards)
+    if (figures.acknowledged === 0 || figures.commits === 0) throw new Error('the trace shows no acknowledgement')
+    console.log(
+      `trace:sync: ${figures.acknowledged} acknowledgements in ${figures.frames} frames, each after the return ` +
+        `of the O_DSYNC write that holds it; ` +
+        `${figures.commits} commits with ${figures.batches} batches; shards: ${shards}`,
+    )
+  }
   await expectCanaryCaught()
 }
 

@@ -56,9 +56,13 @@ export class KafkaFixture {
   }
 
   /** `name`: with its labels. */
-  async metric(name: string): Promise<number> {
-    const headers = this.token === undefined ? {} : { authorization: `Bearer ${this.token}` }
-    const text = await (await fetch(`http://127.0.0.1:${this.broker.port}/metrics`, { headers })).text()
-    return Number(text.split(`\nstreambus_${name} `)[1]?.split('\n')[0])
+  metric(name: string): Promise<number> {
+    return metricAt(this.broker.port, name, this.token)
   }
+}
+
+export async function metricAt(port: number, name: string, token?: string): Promise<number> {
+  const headers = token === undefined ? {} : { authorization: `Bearer ${token}` }
+  const text = await (await fetch(`http://127.0.0.1:${port}/metrics`, { headers })).text()
+  return Number(text.split(`\nstreambus_${name} `)[1]?.split('\n')[0])
 }

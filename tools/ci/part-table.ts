@@ -275,6 +275,8 @@ export const parts: readonly Part[] = [
       'examples/kafka/',
       'docs/kafka/migration.md',
       'workers/kafka/',
+      'workers/shared/kafka-lane/',
+      'workers/shard/sockets/',
       'native-free-core/wire/kafka/',
       'native-free-core/coordinators/',
       'src/tools/migrate/',
