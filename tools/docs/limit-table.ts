@@ -395,6 +395,12 @@ export const limitTable: Readonly<Record<string, readonly LimitRow[]>> = {
       test: 'cluster/kafka-endurance.test.ts > slows down a flood',
     },
     {
+      what: 'Connections of busy producers that one shard reads',
+      setting: 'maxSocketsPerShard',
+      effect: 'The Kafka thread reads the others.',
+      test: 'slow/kafka/shard-sockets.test.ts > is one of no more than maxSocketsPerShard',
+    },
+    {
       what: 'Records in a response',
       setting: 'maxFetchBytes',
       effect: 'The rest comes with the next fetch. The first batch is sent whatever its size.',

@@ -101,8 +101,8 @@ export class Admission {
   }
 
   /**
-   * Whether the caller may produce to the topic, whatever the batch holds. A yes may be remembered until the metadata or
-   * the principal changes. It is no if a rule asks for the batch, so that such a rule sees each one.
+   * Whether the caller may produce to the topic, whatever the batch holds. A yes may be remembered until the metadata
+   * or the principal changes. It is no if a rule asks for the batch, so that such a rule sees each one.
    */
   admitsEveryBatch(caller: Requester, topic: TopicImage): boolean {
     let needsBatch = false
