@@ -100,7 +100,10 @@ export class KafkaConnection implements KafkaCaller, Connection {
   private isAdvanceDue = false
   private isAtGate = false
   private hasClientLeft = false
-  /** The client left while a quota held it. Only acks=0 goes on: writes could land after a newer connection's. */
+  /**
+   * The client left while a quota or a stalled shard held it. Only acks=0 goes on: writes could land after a newer
+   * connection's.
+   */
   private isAbandoned = false
   private movesRecords = false
   private lane: ConnectionLane | undefined
@@ -119,7 +122,7 @@ export class KafkaConnection implements KafkaCaller, Connection {
     socket.on('error', () => this.close())
     socket.on('close', () => {
       this.hasClientLeft = true
-      this.isAbandoned = this.ownQuota?.isHolding === true
+      this.isAbandoned ||= this.ownQuota?.isHolding === true
       this.advance()
     })
   }
@@ -271,6 +274,7 @@ export class KafkaConnection implements KafkaCaller, Connection {
       if (!this.hasTurn()) return true
       largeRequests.delete(this)
       const { nextLength } = frames
+      if (isProduce) this.broker.lender.writers.wrote(this.account.name, nextLength)
       if (!isProduce || !this.startOnLane()) this.startInHandler(isProduce)
       this.broker.router.turns.reserve(transportMs + nextLength * receiveMsPerByte)
     }
@@ -323,6 +327,10 @@ export class KafkaConnection implements KafkaCaller, Connection {
     if (pending === undefined) return
     pending.response = response
     pending.onLane = undefined
+  }
+
+  abandon(): void {
+    this.isAbandoned = true
   }
 
   /** Continues after a loan. Without `rest`, the socket never left. */
@@ -488,7 +496,7 @@ export class KafkaConnection implements KafkaCaller, Connection {
     this.readAhead.review(nowMs)
     if (this.isInLine) this.progressMs = nowMs
     this.broker.bufferBudget.largeRequests.review(this, nowMs)
-    if (this.wrongBroker.isSuspected && this.heldBytes === 0) {
+    if (this.wrongBroker.isSuspected && this.heldBytes === 0 && this.loan === undefined) {
       return this.drop('protocol', "it keeps asking for another broker's partition. Does that broker's name lead here?")
     }
     const limitMs = this.heldBytes > 0 ? this.broker.config.idleTimeoutMs : fixedLimits.kafkaIdleMs

@@ -228,6 +228,8 @@ export class ShardThread {
         shard.sockets = this.sockets = this.openSockets!(message)
         return
       case 'lend':
+        // Many sockets may come at once, and nobody reads them meanwhile.
+        running.nextControlMs = 0
         return this.sockets!.borrow(message.frontEnd, message.loan, running.needsImage ? -1 : running.image.version)
       case 'image':
         this.sockets?.giveBackAll()

@@ -20,12 +20,13 @@ interface WaitingFrame extends RequestFrame {
 /** What a waiting request takes beyond its body. */
 const overheadBytes = 512
 const pooledFromBytes = 16 * 1024
+/** All front ends share it, because every shard can be one. */
+const blocks = new BlockPool()
 
 export class WriteLines {
   /** By what they wait for: a set, or a partition that is held. */
   private readonly lines = new Map<object, WaitingFrame[]>()
   private readonly partitions = new Map<number, { readonly cause: object; count: number }>()
-  private readonly blocks = new BlockPool()
   private sizeBytes = 0
   private round = 0
 
@@ -42,7 +43,7 @@ export class WriteLines {
   add(cause: object, partitionId: number, frame: RequestFrame): boolean {
     if (this.sizeBytes >= fixedLimits.linedUpBytes) return false
     const { type, bodyPosition, bodyBytes } = frame
-    const block = bodyBytes >= pooledFromBytes ? this.blocks.take(bodyBytes) : undefined
+    const block = bodyBytes >= pooledFromBytes ? blocks.take(bodyBytes) : undefined
     const bytes = block?.bytes ?? new Uint8Array(bodyBytes)
     copyBytes(frame.bytes.subarray(bodyPosition, bodyPosition + bodyBytes), bytes, 0)
     const view = new DataView(bytes.buffer)
@@ -80,7 +81,7 @@ export class WriteLines {
 
   private forget({ partitionId, block, bodyBytes }: WaitingFrame): void {
     if (--this.partitions.get(partitionId)!.count === 0) this.partitions.delete(partitionId)
-    if (block !== undefined) this.blocks.release(block)
+    if (block !== undefined) blocks.release(block)
     this.sizeBytes -= bodyBytes + overheadBytes
   }
 }

@@ -3,7 +3,9 @@
  * Runs on: every thread. Touches: nothing.
  * Keys are camelCase with the unit at the end. Generates validation, docs/reference/configuration.md and `--help`.
  */
-import { defaultMaxDecompressedBytes, peerRingBytes, socketRingBytes } from './buffer-sizes.js'
+import {
+  borrowedInFlightBytes, defaultMaxDecompressedBytes, peerRingBytes, socketRingBytes,
+} from './buffer-sizes.js'
 import { fixedLimits } from './fixed-limits.js'
 import { peerLimits } from './peer-limits.js'
 import {
@@ -333,7 +335,13 @@ export function memoryBoundBytes(config: BrokerConfig, shardCount: number, conne
   const kafka = config.kafkaPort < 0 ? 0
     : rings - peerRings * shardCount + reader + kafkaWaitingBytes(config) + unpacked + 2 * config.maxKafkaBufferBytes
   return journals + rings + reader + config.maxInFlightBytes + unpacked + sockets + linkBytes(config) + kafka
-    + socketRings
+    + socketRings + borrowedBytes(config, shardCount)
+}
+
+/** Each shard has batches that wait, reused buffers, and rings to every shard that hold two of the lane's requests. */
+function borrowedBytes({ kafkaPort, maxSocketsPerShard }: BrokerConfig, shardCount: number): number {
+  if (kafkaPort < 0 || maxSocketsPerShard === 0) return 0
+  return shardCount * (2 * borrowedInFlightBytes + shardCount * 2.25 * MiB)
 }
 
 /** The Kafka listener stops reading at maxInFlightBytes. This leaves room for what it has read by then. */

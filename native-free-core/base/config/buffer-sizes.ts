@@ -11,3 +11,6 @@ export const peerRingBytes = 16 << 20
 
 /** The size of each ring between main and a socket thread. The ring to main can also take one frame of any size. */
 export const socketRingBytes = 2 << 20
+
+/** With this much unanswered, a shard returns the sockets that send more. The Kafka listener then slows them down. */
+export const borrowedInFlightBytes = 16 << 20

@@ -26,6 +26,8 @@ export interface SocketLoan {
   readonly shard: number
   /** A duplicate, which the shard closes. The lender neither reads nor writes until the loan has ended. */
   readonly descriptor: number
+  /** By `process.hrtime`, which all threads share. */
+  readonly lentNs: bigint
   /** What the lender has read, but not used. */
   readonly received: Uint8Array
   readonly clientId: Uint8Array
@@ -60,6 +62,7 @@ const counters = ['receivedBytes', 'sentBytes', 'writtenRecords', 'timeUs'] as c
 export type LoanUsage = Record<(typeof counters)[number], number>
 const stateIndex = 0
 const heldIndex = 1
+const producingIndex = 2
 
 /** The lender writes the state, which the shard reads before each request. The shard writes the figures. */
 export class LoanBoard {
@@ -67,10 +70,10 @@ export class LoanBoard {
   private readonly words: Int32Array
   private readonly counts: BigInt64Array
 
-  constructor(memory = new SharedArrayBuffer(8 + 8 * counters.length)) {
+  constructor(memory = new SharedArrayBuffer(16 + 8 * counters.length)) {
     this.memory = memory
-    this.words = new Int32Array(memory, 0, 2)
-    this.counts = new BigInt64Array(memory, 8)
+    this.words = new Int32Array(memory, 0, 3)
+    this.counts = new BigInt64Array(memory, 16)
   }
 
   get state(): number {
@@ -86,8 +89,14 @@ export class LoanBoard {
     return Atomics.load(this.words, heldIndex)
   }
 
+  /** Whether batches wait for their outcomes. */
+  get isProducing(): boolean {
+    return Atomics.load(this.words, producingIndex) === 1
+  }
+
   /** Moves the usage to the board, and leaves zeros in it. */
-  report(usage: LoanUsage, heldBytes: number): void {
+  report(usage: LoanUsage, heldBytes: number, batchCount: number): void {
+    Atomics.store(this.words, producingIndex, Math.min(1, batchCount))
     Atomics.store(this.words, heldIndex, heldBytes)
     for (const [index, name] of counters.entries()) {
       Atomics.add(this.counts, index, BigInt(Math.round(usage[name])))

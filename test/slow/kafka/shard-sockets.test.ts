@@ -4,6 +4,9 @@
  */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
+import { setTimeout as delay } from 'node:timers/promises'
+import { pathToFileURL } from 'node:url'
+import { Worker } from 'node:worker_threads'
 import { expect } from 'chai'
 import { errorNameOf } from '#core/base/errors/error-table.js'
 import { everyAcl } from '#core/frontend/access/kafka-acls.js'
@@ -16,6 +19,12 @@ import { batchOf, KafkaFixture, valuesOf } from '../../support/kafka-fixture.js'
 import { burst, hasLoans, lentSockets, moveToShard, onShards } from '../../support/kafka-lane.js'
 import { until } from '../../support/until.js'
 
+/** The real shard, which stops between two turns while the test wants it to: 1 asks for that, and 2 confirms it. */
+const stalling = `
+  const { stall } = require('node:worker_threads').workerData
+  setInterval(() => Atomics.compareExchange(stall, 0, 1, 2) === 1 && Atomics.wait(stall, 0, 2), 5).unref()
+  import(${JSON.stringify(pathToFileURL(`${findWorkers()}/shard.js`))})`
+
 describe("a Kafka producer's socket on a shard", () => {
   if (!hasLoans) return
   const { token, tokenHash } = createToken()
@@ -25,6 +34,7 @@ describe("a Kafka producer's socket on a shard", () => {
   let root: KafkaClient
   let client: KafkaClient
   let kafkaThread
+  const stalls = [0, 1].map(() => new Int32Array(new SharedArrayBuffer(4)))
   let topicCount = 0
   let topic: string
   let producerId: number
@@ -39,6 +49,10 @@ describe("a Kafka producer's socket on a shard", () => {
     folder = mkdtempSync(`${tmpdir()}/streambus-loans-`)
     writeTokens(app)
     const startWorker = (name, options) => {
+      if (name === 'shard') {
+        const workerData = { ...options.workerData, stall: stalls[options.workerData.shard] }
+        return new Worker(stalling, { ...options, workerData, eval: true })
+      }
       const worker = workersIn(findWorkers())(name, options)
       if (name === 'kafka') kafkaThread = worker
       return worker
@@ -93,6 +107,41 @@ describe("a Kafka producer's socket on a shard", () => {
     const at = (baseSequence: number) => batchOf(['x'], { producerId, producerEpoch: 0, baseSequence })
     const errors = [await errorOf(at(3).fill(1, -1)), await errorOf(at(4)), await errorOf(at(3))]
     expect(errors).to.deep.equal(['CORRUPT_MESSAGE', 'OUT_OF_ORDER_SEQUENCE_NUMBER', 'NONE'])
+  })
+
+  it("doesn't store what its client gave up on while the shard stalled", async () => {
+    const stall = stalls[fixture.broker.image().topicByName(topic)!.partitions[0].partitionId % 2]
+    const witness = await connect()
+    const resume = () => {
+      witness.close()
+      Atomics.store(stall, 0, 0)
+      Atomics.notify(stall, 0)
+    }
+    Atomics.store(stall, 0, 1)
+    try {
+      await until('the shard stalls', () => {
+        // A shard that has returned the socket meanwhile runs its timers only after work.
+        witness.offsetAt(topic, -1).catch(() => undefined)
+        return Atomics.load(stall, 0) === 2
+      })
+      client.socket.end(requestFrame('Produce', produceRequest(topic, batchOf(['old']), 1), byName))
+      // The stall must be longer than the second after which a socket goes back.
+      await delay(1100)
+      await root.produce(topic, batchOf(['old', 'new']), 1)
+    } finally {
+      resume()
+    }
+    await client.closed
+    await root.produce(topic, batchOf(['last']), 1)
+    expect(valuesOf((await root.fetch(topic, [0, 0]))[1]).slice(-2)).to.deep.equal(['new', 'last'])
+  })
+
+  it('comes back while another user is busy too, so that one gate shares the shard', async () => {
+    const large = batchOf(['x'.repeat(100_000)])
+    await until('both are with the listener', async () => {
+      await Promise.all([send(large), root.produce(topic, large), delay(5)])
+      return (await fixture.metric(lentSockets)) === 0
+    })
   })
 
   it('is refused from the moment that an ACL denies it', async () => {

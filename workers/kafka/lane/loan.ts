@@ -33,7 +33,7 @@ const maxPartitions = 4096
 
 /** Whether the connection needs nothing for its requests that only this thread can do. */
 export function mayLend({ broker, connection, verdicts }: LoanParts): boolean {
-  if (broker.isStopping || connection.login.hasLapsed || !verdicts.isCurrent) return false
+  if (broker.isStopping || !broker.lender.isLending || connection.login.hasLapsed || !verdicts.isCurrent) return false
   const rates = connection.quota?.rates
   if (rates?.producer_byte_rate !== undefined || rates?.request_percentage !== undefined) return false
   const { topics } = verdicts
@@ -84,6 +84,7 @@ export class Loan {
     const isLent = broker.lender.lend(this, {
       shard,
       descriptor: handle.fd,
+      lentNs: process.hrtime.bigint(),
       received: frames.copy(),
       clientId: verdicts.clientId,
       topics: verdicts.topics.map((topic) => ({
@@ -117,13 +118,15 @@ export class Loan {
 
   ended(rest: LoanRest | undefined): void {
     this.count()
-    if (rest === undefined) this.parts.connection.close()
-    else this.parts.connection.resume(rest)
+    const { broker, connection } = this.parts
+    if (rest === undefined || this.handle === null) return connection.close()
+    if (rest.isOverdue && broker.lender.hasClientLeft(this.handle.fd)) connection.abandon()
+    connection.resume(rest)
   }
 
   private count(): void {
     const { board } = this
-    const { connection } = this.parts
+    const { broker, connection } = this.parts
     const { traffic, account } = connection
     const [receivedBytes, sentBytes] = [board.take('receivedBytes'), board.take('sentBytes')]
     for (const counts of [traffic, account.meter]) {
@@ -132,7 +135,8 @@ export class Loan {
     }
     traffic.writtenRecords += board.take('writtenRecords')
     account.meter.timeMs += board.take('timeUs') / 1000
-    if (sentBytes > 0) connection.progressMs = performance.now()
+    broker.lender.writers.wrote(account.name, receivedBytes)
+    if (sentBytes > 0 || board.isProducing) connection.progressMs = performance.now()
     connection.countMemory()
   }
 

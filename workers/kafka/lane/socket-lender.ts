@@ -7,6 +7,7 @@ import type { MainPort } from '../../shared/front-end/main-port.js'
 import type { LoanRest } from '../../shared/kafka-lane/loan-rest.js'
 import { libcFunction, type LibcFunction } from '../../shared/libc.js'
 import type { KafkaThread } from '../kafka-thread.js'
+import { BusyWriters } from './busy-writers.js'
 import type { Loan } from './loan.js'
 
 /** Linux's F_DUPFD_CLOEXEC. After a plain dup, child processes would keep connections open. */
@@ -15,14 +16,18 @@ const duplicateCommand = 1030
 const lowestDescriptor = 3
 /** SHUT_RDWR. */
 const bothWays = 2
+/** POLLRDHUP. */
+const peerHasClosed = 0x2000
 
 export class SocketLender {
+  readonly writers = new BusyWriters()
   private readonly broker: KafkaThread
   private readonly main: MainPort
   private readonly loans = new Map<number, Loan>()
   private readonly countsByShard: number[]
   private lastId = 0
   private readonly fcntl: LibcFunction | undefined
+  private readonly poll: LibcFunction | undefined
   private readonly shutdown: LibcFunction | undefined
 
   constructor(broker: KafkaThread, main: MainPort) {
@@ -32,11 +37,18 @@ export class SocketLender {
     // The state of a TLS session can't leave its thread, and shards make no spans.
     if (broker.config.maxSocketsPerShard === 0 || broker.settings.tls || broker.router.tracer) return
     this.shutdown = libcFunction('int shutdown(int, int)')
-    this.fcntl = this.shutdown && libcFunction('int fcntl(int, int, long)')
+    this.poll = this.shutdown && libcFunction('int poll(void *, unsigned long, int)')
+    this.fcntl = this.poll && libcFunction('int fcntl(int, int, long)')
   }
 
   get count(): number {
     return this.loans.size
+  }
+
+  /** False while users compete, or connections may need the descriptors that the duplicates take. */
+  get isLending(): boolean {
+    const { connections, settings } = this.broker
+    return !this.writers.areCompeting && connections.all.size + this.count < settings.maxSockets / 2
   }
 
   /** Returns the shard with the fewest sockets among those of the partitions, or undefined if none can take one. */
@@ -66,6 +78,13 @@ export class SocketLender {
     this.shutdown!.call(descriptor, bothWays)
   }
 
+  /** Reading would show that only after the client's last requests. */
+  hasClientLeft(descriptor: number): boolean {
+    const { buffer } = Int32Array.of(descriptor, 0)
+    new Int16Array(buffer)[2] = peerHasClosed
+    return this.poll!.call(new Uint8Array(buffer), 1, 0) > 0
+  }
+
   ended({ id, rest }: LoanEnd): void {
     const loan = this.loans.get(id)!
     this.loans.delete(id)
@@ -74,7 +93,9 @@ export class SocketLender {
     loan.ended(rest as LoanRest | undefined)
   }
 
+  /** Call it four times a second. */
   review(): void {
+    this.writers.review()
     for (const loan of this.loans.values()) loan.review()
   }
 

@@ -4,9 +4,10 @@
  * Runs on: shard worker. Touches: its socket, the loan's board, this thread's rings to the shards.
  */
 import { Socket, type SocketConstructorOpts } from 'node:net'
+import { borrowedInFlightBytes } from '#core/base/config/buffer-sizes.js'
 import type { Account } from '#core/frontend/fair/account.js'
 import { receiveMsPerByte } from '#core/frontend/fair/thread-gate.js'
-import type { ProducedBatch } from '#core/frontend/shards/produce-target.js'
+import type { ProducedBatch, ProduceOutcome } from '#core/frontend/shards/produce-target.js'
 import { LoanBoard, LoanState, type LoanUsage, type SocketLoan } from '#core/threads/mailbox/socket-loans.js'
 import { FrameDecoder } from '../../shared/kafka-lane/frame-decoder.js'
 import { joinResponses, type LaneResponse, type ResponseListener } from '../../shared/kafka-lane/lane-response.js'
@@ -17,7 +18,10 @@ import { SentBatches } from '../../shared/kafka-lane/sent-batches.js'
 import { Verdicts } from '../../shared/kafka-lane/verdicts.js'
 import type { ShardSockets } from './shard-sockets.js'
 
-/** A socket goes back after this long without a request, so the lender's timeouts cover clients that stall. */
+/**
+ * A socket goes back after this long without a request. If the client has stalled, the lender's timeouts apply. If the
+ * shard has, the lender finds out whether the client still waits.
+ */
 const idleMs = 1000
 /** All sockets of the thread read into it. It holds the five requests that Java's producer has in flight. */
 const readBuffer = new Uint8Array(128 * 1024)
@@ -36,7 +40,7 @@ export class BorrowedSocket extends SentBatches implements ResponseListener {
   private readonly refusedStarts: RefusedStart[] = []
   private readonly usage: LoanUsage = { receivedBytes: 0, sentBytes: 0, writtenRecords: 0, timeUs: 0 }
   private phase: 'serving' | 'returning' | 'ended' = 'serving'
-  private lastRequestMs = performance.now()
+  private lastRequestMs: number
   private isAtGate = false
   private isFlushDue = false
 
@@ -45,6 +49,7 @@ export class BorrowedSocket extends SentBatches implements ResponseListener {
     this.host = host
     this.frontEnd = frontEnd
     this.loan = loan
+    this.lastRequestMs = performance.now() - Number(process.hrtime.bigint() - loan.lentNs) / 1e6
     this.board = new LoanBoard(loan.board)
     this.account = host.accounts
       .tagged(loan.payer)
@@ -59,7 +64,13 @@ export class BorrowedSocket extends SentBatches implements ResponseListener {
   }
 
   protected pass(batch: ProducedBatch): number {
+    this.host.inFlightBytes += batch.length
     return this.host.proxyFor(batch.partitionId).produce(this, batch)
+  }
+
+  override produced(outcome: ProduceOutcome): void {
+    this.host.inFlightBytes -= outcome.batchBytes
+    super.produced(outcome)
   }
 
   protected beginStart(batch: ProducedBatch): ProducerStart | undefined {
@@ -105,14 +116,16 @@ export class BorrowedSocket extends SentBatches implements ResponseListener {
       if (frames.nextKey !== produceKey || frames.nextLength > this.loan.limits.requestBytes) return this.stop()
       if (!frames.hasFrame) break
       if (!this.hasRoom || !this.hasTurn()) return false
+      const nowMs = performance.now()
+      if (nowMs - this.lastRequestMs > idleMs || host.inFlightBytes >= borrowedInFlightBytes) return this.stop()
       const { bytes, nextStart, nextEnd } = frames
       // Unpacking would hold up the shard.
       if (lane.scan(bytes, nextStart, nextEnd, this.verdicts) !== undefined || lane.hasCompressed) return this.stop()
       host.wake()
       frames.start = nextEnd
-      this.lastRequestMs = performance.now()
+      this.lastRequestMs = nowMs
       this.responses.push(lane.response)
-      this.usage.writtenRecords += lane.send(bytes, this, this, this.lastRequestMs)
+      this.usage.writtenRecords += lane.send(bytes, this, this, nowMs)
       host.metrics.tookLane('shard')
       host.turns.reserve((nextEnd - nextStart) * receiveMsPerByte)
     }
@@ -172,7 +185,7 @@ export class BorrowedSocket extends SentBatches implements ResponseListener {
 
   review(nowMs: number): void {
     const { board, frames, socket } = this
-    board.report(this.usage, frames.sizeBytes + socket.writableLength)
+    board.report(this.usage, frames.sizeBytes + socket.writableLength, this.count)
     if (board.state === LoanState.closed) this.close()
     else if (board.state === LoanState.recalled || nowMs - this.lastRequestMs > idleMs) this.giveBack()
     else if (this.phase === 'returning') this.endIfDone()
@@ -197,12 +210,13 @@ export class BorrowedSocket extends SentBatches implements ResponseListener {
       unsent: this.responses.map(({ version, frame, refused }) => ({ version, frame, refused })),
       refusedStarts: this.refusedStarts,
       received: this.frames.copy(),
+      isOverdue: performance.now() - this.lastRequestMs > idleMs,
     }
     const isIntact = socket.writable
     this.phase = 'ended'
     this.frames.clear()
     socket.destroy()
-    this.board.report(this.usage, 0)
+    this.board.report(this.usage, 0, 0)
     this.host.ended(this, isIntact ? rest : undefined)
   }
 }

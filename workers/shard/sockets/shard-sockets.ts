@@ -30,13 +30,15 @@ export class ShardSockets {
   readonly turns: ThreadGate
   /** Asks for a turn of the shard, once all sockets have been read. */
   readonly wake: () => void
+  /** The unanswered batches of all sockets. */
+  inFlightBytes = 0
   /** Without a living socket, V8 forgets their shape and throws away the compiled code of the shard's whole turn. */
   lastEnded: BorrowedSocket | undefined
   private readonly say: (message: FromShard) => void
   private readonly sockets = new Set<BorrowedSocket>()
   private readonly unflushed: BorrowedSocket[] = []
   private readonly proxies: readonly ShardProxy[]
-  /** Each socket limits what it has waiting. */
+  /** The sockets limit `inFlightBytes` instead, so no batch is refused for lack of room. */
   private readonly budget = { usedBytes: 0, maxBytes: Number.POSITIVE_INFINITY }
   private nextReviewMs = 0
   private bugCount = 0

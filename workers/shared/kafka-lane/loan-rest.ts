@@ -16,4 +16,6 @@ export interface LoanRest {
   readonly refusedStarts: readonly RefusedStart[]
   /** The bytes of the requests that haven't started. */
   readonly received: Uint8Array
+  /** No request has started for so long that the client may have given up on the next. */
+  readonly isOverdue: boolean
 }
