@@ -1,5 +1,5 @@
 /**
- * Produces as fast as the client can, and reads all records back. Unlike `streambus bench`, it leaves `batchBytes` unset.
+ * Produces as fast as the client can, and reads all back. Unlike `streambus bench`, it leaves `batchBytes` unset.
  * Runs on: a client process. Touches: a topic that it creates and deletes, /proc.
  */
 import type { ConnectOptions, Producer } from '#src/client/index.js'

@@ -30,7 +30,7 @@ export const releaseRuns: Readonly<Record<string, readonly [args: string, rounds
   ],
   kafka: [`--only ${kafkaRows} --seconds 1 --side-rounds 3`, 7, 8],
   secure: ['--seconds 1', 5, 4],
-  typical: ['', 6, 8],
+  typical: ['', 6, 10],
   scaling: ['', 3, 0.7],
   groups: ['--only join,commits', 3, 2.6],
   transactions: ['--only commit-1,commit-50 --seconds 1', 3, 1.5],

@@ -23,7 +23,7 @@ import { titled } from '../single/figures.js'
 import { Kafka, kafkaNames } from '../single/kafka.js'
 import { forgetLargest } from '../support/processes.js'
 import type { ServerProcess } from '../support/server-process.js'
-import { compilerMeter, rowWarmUpSeconds, warmLimitOption } from '../support/warm-jvms.js'
+import { compilerMeter, rowWarmUpSeconds, warmJvms, warmLimitOption } from '../support/warm-jvms.js'
 import { createOrders } from './orders.js'
 
 interface Subject {
@@ -33,7 +33,7 @@ interface Subject {
 type Stage = ReadonlyMap<string, Subject>
 
 const names = { streambus: 'StreamBus', 'streambus-java': "StreamBus, Java's client", kafka: kafkaNames.kafka }
-/** The linger is Java's default. Eight buffers of the default 32 MiB would hold a whole run, so they share that size. */
+/** The linger is Java's default. Eight buffers of the default 32 MiB would hold a whole run, so they share it. */
 const shape = { partitions: 24, producers: 8, members: 2, lingerMs: 5, bufferBytes: 4 << 20 }
 
 const overKafka = (aim: Aim): Aim[] =>
@@ -66,7 +66,7 @@ export const benchmark = defineBenchmark({
           largestResidentMiB: { title: 'peak memory, MiB' },
         },
         aims: overKafka({ figure: 'recordsPerSecond', atLeast: 1.3 }),
-        // The JVMs get no other warm-up here, so this one is twice as long as usual.
+        // This load runs much more code than the others, so it warms up twice as long as usual.
         warmUpRounds: 4,
         measure: (stage, turn) => measure(stage, turn, 0),
       },
@@ -85,7 +85,10 @@ export const benchmark = defineBenchmark({
       },
     ]
     const stop = async (stage: Stage): Promise<void> => stage.get('kafka')?.server.stop('SIGKILL')
-    return { subjects: names, parts: [definePart({ rows, start: startStage, stop })] }
+    return {
+      subjects: names,
+      parts: [definePart({ rows, start: (places, ids) => startStage(places, ids, warmLimitSeconds), stop })],
+    }
   },
 })
 
@@ -98,11 +101,17 @@ export function halfRate({ round, samples }: Turn): number {
   return Math.ceil(Math.min(...rates) / 2)
 }
 
-async function measureRun(subject: Subject, rate: number, seconds: number): Promise<Figures> {
+async function measureRun(subject: Subject, rate: number, seconds: number, clients = shape): Promise<Figures> {
   const { server } = subject
   forgetLargest(server.pid)
   const times = { seconds, warmUpSeconds: Math.min(0.5, seconds) }
-  const answer = await subject.drive({ ...shape, ...times, topic: `orders-${Date.now()}`, rate, brokerPid: server.pid })
+  const answer = await subject.drive({
+    ...clients,
+    ...times,
+    topic: `orders-${Date.now()}`,
+    rate,
+    brokerPid: server.pid,
+  })
   const { counted, latency, compilingPercent = Number.NaN } = answer
   return {
     recordsPerSecond: counted / answer.seconds,
@@ -114,7 +123,7 @@ async function measureRun(subject: Subject, rate: number, seconds: number): Prom
 }
 
 /** Each subject has its own broker. One JVM is the client of all that need Java's. */
-async function startStage(places: Places, ids: readonly string[]): Promise<Stage> {
+async function startStage(places: Places, ids: readonly string[], warmLimitSeconds: number): Promise<Stage> {
   const security = await createSecurity(places)
   const { config, environment, probe } = security
   const orders = join(places.folder, 'orders.txt')
@@ -142,5 +151,18 @@ async function startStage(places: Places, ids: readonly string[]): Promise<Stage
       stage.set(id, { server, drive: (load) => client.run('typical', { ...load, target }) })
     }
   }
+  const driven = [...stage].flatMap(([id, subject]) => (originalOf(id) === 'streambus' ? [] : subject))
+  if (java !== undefined) await warmJava(java, driven, warmLimitSeconds)
   return stage
+}
+
+/** The threads of the whole load starve the compilers of a small machine, so one producer and one member go first. */
+async function warmJava(java: Kafka, subjects: readonly Subject[], limitSeconds: number): Promise<void> {
+  if (!java.isUp) await java.startCold()
+  const few = { ...shape, producers: 1, members: 1 }
+  await warmJvms(java.pids, limitSeconds * subjects.length, async () => {
+    let sum = 0
+    for (const subject of subjects) sum += (await measureRun(subject, 0, limitSeconds / 12, few))['recordsPerSecond']!
+    return sum / subjects.length
+  })
 }
