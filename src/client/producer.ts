@@ -11,7 +11,7 @@ import { backoffMs, retryBackoff } from '#core/client/backoff.js'
 import { StickyPartitioner } from '#core/client/partitioner.js'
 import type { ProduceBatch } from '#core/client/produce-batch.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
-import type { HeaderBytes } from '#core/storage/log/record-batch-builder.js'
+import { type HeaderBytes, noHeaders } from '#core/storage/log/record-batch-builder.js'
 import type { TopicInfo } from '#core/wire/protocol/codecs.generated.js'
 import { addAsyncDispose } from './async-dispose.js'
 import { BatchSender, type Identify, type Slot } from './batch-sender.js'
@@ -35,8 +35,9 @@ import {
   type RecordMetadata,
   senderOptionsOf,
 } from './producer-options.js'
+import { RecordEncoder } from './record-encoder.js'
 import { SendGroup } from './send-group.js'
-import { bytesOrNull, headersToBytes } from './text-bytes.js'
+import { bytesOrNull } from './text-bytes.js'
 import { type Topics, type TopicWatcher, unknownPartition } from './topics.js'
 import {
   type EndSpan,
@@ -60,13 +61,12 @@ interface ProducerTopic {
   lookUpError: StreamBusError | undefined
 }
 
-type Settle = (batch: ProduceBatch, index: number, partition: number) => void
+type Resolve = (outcome: RecordMetadata | Promise<never>) => void
 
 interface HeldRecord {
   readonly record: TracedRecord
-  /** `settle` and `fail` are set for `send`, and undefined for `write`. */
-  readonly settle: Settle | undefined
-  readonly fail: ((error: StreamBusError) => void) | undefined
+  /** Set for `send`, and undefined for `write`. */
+  readonly resolve: Resolve | undefined
   readonly deadlineMs: number
 }
 
@@ -74,6 +74,9 @@ interface HeldRecord {
 const firstPartitionRange = 1 << 20
 /** The memory charged for a held record, in addition to its bytes. */
 const heldRecordBytes = 200
+
+/** Undefined while it is in use, because a callback or a getter may write another record meanwhile. */
+let idleEncoder: RecordEncoder | undefined
 
 /** Sends records to any topic. Get one from `client.producer()`, and close it when you are done. */
 export class Producer {
@@ -180,16 +183,10 @@ export class Producer {
 
   private sendOne(record: ProducerRecord): Promise<RecordMetadata> {
     return new Promise((resolve) => {
-      const fail = (error: StreamBusError) => resolve(rejectAtCaller(error))
-      const settle: Settle = (batch, index, partition) => {
-        const error = batch.errorOf(index)
-        if (error !== undefined) return fail(error)
-        resolve({ topic: record.topic, partition, offset: batch.offsetOf(index) })
-      }
       const topic = this.topicOf(record.topic)
       const traced = this.checkedAndTraced(record)
-      if (topic.info === undefined || isUnknown(record.partition, topic)) this.hold(topic, traced, settle, fail)
-      else this.appendWithSettle(topic, traced, settle)
+      if (topic.info === undefined || isUnknown(record.partition, topic)) this.hold(topic, traced, resolve)
+      else this.appendAwaited(topic, traced, resolve)
     })
   }
 
@@ -347,6 +344,7 @@ export class Producer {
 
   private end(error: StreamBusError): void {
     this.isClosed = true
+    this.lastTopic = undefined
     this.onEnd()
     this.connection.removeUser(this.user)
     this.known.watchers.delete(this.user)
@@ -358,9 +356,13 @@ export class Producer {
   // Taking records.
 
   private topicOf(name: string): ProducerTopic {
+    const { lastTopic } = this
+    return lastTopic !== undefined && lastTopic.name === name ? lastTopic : this.otherTopic(name)
+  }
+
+  private otherTopic(name: string): ProducerTopic {
     if (this.refusal !== undefined) throw this.refusal
     if (this.isClosed) throw new StreamBusError('USAGE', 'the producer is closed', { remedy: 'Make another producer.' })
-    if (this.lastTopic !== undefined && this.lastTopic.name === name) return this.lastTopic
     if (this.options.transactionalId !== undefined) {
       throw new StreamBusError('USAGE', 'the producer has a transactionalId', { remedy: 'Use transaction().' })
     }
@@ -377,59 +379,74 @@ export class Producer {
   }
 
   private append(topic: ProducerTopic, record: TracedRecord): Slot {
-    nodeOnly: if (record[endSpan] !== undefined) {
-      const end = record[endSpan]
-      try {
-        const slot = this.append(topic, { ...record, [endSpan]: undefined })
-        endWhenDone(this.lastBatch!, slot.partition, end)
-        return slot
-      } catch (error) {
-        end(error)
-        throw error
-      }
+    nodeOnly: if (record[endSpan] !== undefined) return this.appendTraced(topic, record, record[endSpan])
+    const { key = null, value, headers } = record
+    const isBytes = value instanceof Uint8Array && (key === null || key instanceof Uint8Array)
+    if (isBytes && headers === undefined) return this.appendBytes(topic, record, key, value, noHeaders)
+    const encoder = idleEncoder ?? new RecordEncoder()
+    idleEncoder = undefined
+    try {
+      // A partitioner may keep the bytes that it gets.
+      const keyBytes = this.partitioner === undefined ? encoder.key(key) : bytesOrNull(key, 'key')
+      const valueBytes = this.partitioner === undefined ? encoder.value(value) : bytesOrNull(value)
+      const headerBytes = headers === undefined ? noHeaders : encoder.headers(headers)
+      return this.appendBytes(topic, record, keyBytes, valueBytes, headerBytes)
+    } finally {
+      idleEncoder = encoder
     }
-    const key = record.key === undefined ? null : bytesOrNull(record.key, 'key')
-    const value = bytesOrNull(record.value)
-    const headers = headersToBytes(record.headers)
-    const { timestampMs } = record
-    if (timestampMs !== undefined) checkTimestamp(timestampMs)
-    const slot = this.slotFor(topic, record.partition, key, value, headers)
-    const { producer } = slot
-    const nowMs = this.sender.nowMs()
-    const before = producer.openBatch?.memoryBytes ?? 0
-    const batch = producer.append(key, value, timestampMs ?? nowMs, headers, nowMs)
-    this.lastBatch = batch
-    this.bufferedBytes += batch.memoryBytes - before
-    if (batch.memoryBytes >= this.batchBytes) this.sender.sealFull(slot)
-    else if (!slot.isLingering) this.sender.linger(slot)
-    return slot
   }
 
-  private appendWithSettle(topic: ProducerTopic, record: ProducerRecord, settle: Settle): void {
-    const { partition } = this.append(topic, record)
-    const batch = this.lastBatch!
-    const index = batch.recordCount - 1
-    batch.awaitedCount++
-    whenDone(batch, (done) => settle(done, index, partition))
+  private appendTraced(topic: ProducerTopic, record: TracedRecord, end: EndSpan): Slot {
+    try {
+      const slot = this.append(topic, { ...record, [endSpan]: undefined })
+      endWhenDone(this.lastBatch!, slot.partition, end)
+      return slot
+    } catch (error) {
+      end(error)
+      throw error
+    }
   }
 
-  private slotFor(
+  private appendBytes(
     topic: ProducerTopic,
-    given: number | undefined,
+    { timestampMs, partition: given }: ProducerRecord,
     key: Uint8Array | null,
     value: Uint8Array | null,
     headers: readonly HeaderBytes[],
   ): Slot {
+    const { sender, partitioner } = this
+    if (timestampMs !== undefined) checkTimestamp(timestampMs)
     const chosen =
-      given === undefined && this.partitioner !== undefined
-        ? this.partitionBy(this.partitioner, topic, key, value)
-        : given
+      given === undefined && partitioner !== undefined ? this.partitionBy(partitioner, topic, key, value) : given
+    let slot: Slot
     for (;;) {
       const partition = chosen ?? topic.partitioner.partitionOf(key)
-      const slot = topic.slots[partition] ?? this.addSlot(topic, topic.info!, partition)
-      if (!slot.producer.isFullFor(key, value, headers)) return slot
-      this.sender.sealFull(slot)
+      slot = topic.slots[partition] ?? this.addSlot(topic, topic.info!, partition)
+      if (!slot.producer.isFullFor(key, value, headers)) break
+      sender.sealFull(slot)
     }
+    const { producer } = slot
+    const nowMs = sender.nowMs()
+    const before = producer.openBatch?.memoryBytes ?? 0
+    const batch = producer.append(key, value, timestampMs ?? nowMs, headers, nowMs)
+    this.bufferedBytes += batch.memoryBytes - before
+    if (batch.memoryBytes >= this.batchBytes) sender.sealFull(slot)
+    else if (!slot.isLingering) sender.linger(slot)
+    // Comparing is cheaper than the garbage collector's write barrier.
+    if (this.lastBatch !== batch) this.lastBatch = batch
+    return slot
+  }
+
+  private appendAwaited(topic: ProducerTopic, record: ProducerRecord, resolve: Resolve): void {
+    const slot = this.append(topic, record)
+    const batch = this.lastBatch!
+    const index = batch.recordCount - 1
+    batch.awaitedCount++
+    whenDone(batch, () => {
+      const error = batch.errorOf(index)
+      if (error !== undefined) return resolve(rejectAtCaller(error))
+      resolve({ topic: slot.topic, partition: slot.partition, offset: batch.offsetOf(index) })
+    })
   }
 
   private partitionBy(
@@ -487,8 +504,8 @@ export class Producer {
 
   // Unknown and deleted topics.
 
-  private hold(topic: ProducerTopic, record: ProducerRecord, settle?: Settle, fail?: HeldRecord['fail']): void {
-    topic.held.push({ record, settle, fail, deadlineMs: Date.now() + this.deliveryTimeoutMs })
+  private hold(topic: ProducerTopic, record: ProducerRecord, resolve?: Resolve): void {
+    topic.held.push({ record, resolve, deadlineMs: Date.now() + this.deliveryTimeoutMs })
     this.bufferedBytes += heldBytes(record)
     topic.resolving ??= this.resolve(topic)
   }
@@ -560,12 +577,12 @@ export class Producer {
   }
 
   private releaseHeld(topic: ProducerTopic): void {
-    for (const { record, settle, fail } of this.takeHeld(topic)) {
+    for (const { record, resolve } of this.takeHeld(topic)) {
       try {
-        if (settle === undefined) this.append(topic, record)
-        else this.appendWithSettle(topic, record, settle)
+        if (resolve === undefined) this.append(topic, record)
+        else this.appendAwaited(topic, record, resolve)
       } catch (error) {
-        this.failRecords(topic, 1, fail, StreamBusError.from(error))
+        this.failRecords(topic, 1, resolve, StreamBusError.from(error))
       }
     }
   }
@@ -583,19 +600,19 @@ export class Producer {
 
   private failHeld(topic: ProducerTopic, error: StreamBusError, count?: number): void {
     const held = this.takeHeld(topic, count)
-    const writtenCount = held.filter(({ fail }) => fail === undefined).length
+    const writtenCount = held.filter(({ resolve }) => resolve === undefined).length
     if (writtenCount > 0) this.failRecords(topic, writtenCount, undefined, error)
     nodeOnly: for (const { record } of held) record[endSpan]?.(error)
-    for (const { fail } of held) fail?.(error)
+    for (const { resolve } of held) resolve?.(rejectAtCaller(error))
   }
 
   private failRecords(
     topic: ProducerTopic,
     recordCount: number,
-    fail: HeldRecord['fail'],
+    resolve: Resolve | undefined,
     error: StreamBusError,
   ): void {
-    if (fail !== undefined) return fail(error)
+    if (resolve !== undefined) return resolve(rejectAtCaller(error))
     const { onDelivery } = this
     if (onDelivery === undefined) this.unreported ??= error
     else {

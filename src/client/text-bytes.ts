@@ -43,23 +43,24 @@ export function textToBytes(text: string): Uint8Array {
     poolPosition = 0
   }
   const start = poolPosition
-  poolPosition = text.length <= shortLength ? encodeShort(text, start) : encodeAt(text, start)
+  poolPosition = writeText(text, pool, start)
   return pool.subarray(start, poolPosition)
 }
 
-/** Returns the position after the encoded text. */
-function encodeShort(text: string, start: number): number {
+/** Returns the position after the encoded text. There must be space for three bytes per UTF-16 unit. */
+export function writeText(text: string, bytes: Uint8Array, start: number): number {
   const { length } = text
+  if (length > shortLength) return encodeAt(text, bytes, start)
   for (let index = 0; index < length; index++) {
     const unit = text.charCodeAt(index)
-    if (unit > 0x7f) return encodeAt(text, start)
-    pool[start + index] = unit
+    if (unit > 0x7f) return encodeAt(text, bytes, start)
+    bytes[start + index] = unit
   }
   return start + length
 }
 
-function encodeAt(text: string, start: number): number {
-  return start + encoder.encodeInto(text, pool.subarray(start)).written
+function encodeAt(text: string, bytes: Uint8Array, start: number): number {
+  return start + encoder.encodeInto(text, start === 0 ? bytes : bytes.subarray(start)).written
 }
 
 /** Throws USAGE unless the value is text, bytes or null. */

@@ -42,6 +42,11 @@ export const noHeaders: readonly HeaderBytes[] = []
 
 /** Up to this length a loop is no slower than a call of `set` (16 ns at any length; the loop 6 ns at 4, 57 at 24). */
 const loopCopyBytes = 8
+/** V8 looks `buffer.set` up at every call, even in optimised code. That takes 15 ns. */
+// oxlint-disable-next-line unbound-method
+const setBytes = Uint8Array.prototype.set
+/** The varint for -1. */
+const nullLength = 1
 
 export class RecordBatchBuilder {
   private buffer: Uint8Array
@@ -84,7 +89,8 @@ export class RecordBatchBuilder {
 
   /** Returns an upper bound on the batch's size after adding this record. */
   sizeWith(key: Uint8Array | null, value: Uint8Array | null, headers: readonly HeaderBytes[] = noHeaders): number {
-    return this.end + bodyBytes(key, value, headers) + maxVarint32Bytes * 2 + maxVarint64Bytes + 1
+    const bodyBytes = fieldBytes(key) + fieldBytes(value) + headersBytes(headers)
+    return this.end + bodyBytes + maxVarint32Bytes * 2 + maxVarint64Bytes + 1
   }
 
   /** Adds a record; returns the size of the batch after it, uncompressed. */
@@ -99,19 +105,34 @@ export class RecordBatchBuilder {
       this.largestTimestamp = timestampMs
     } else if (timestampMs > this.largestTimestamp) this.largestTimestamp = timestampMs
     const timestampDelta = timestampMs - this.firstTimestamp
-    const size = 1 + sizeOfVarint64(timestampDelta) + sizeOfVarint32(this.count) + bodyBytes(key, value, headers)
+    const { count } = this
+    const keyBytes = key === null ? 0 : key.length
+    const valueBytes = value === null ? 0 : value.length
+    const isSoon = timestampDelta >= 0 && timestampDelta < 64
+    let size = 1 + (isSoon ? 1 : sizeOfVarint64(timestampDelta)) + sizeOfCount(count)
+    size += sizeOfCount(keyBytes) + keyBytes + sizeOfCount(valueBytes) + valueBytes
+    size += headers.length === 0 ? 1 : headersBytes(headers)
     const need = this.end + size + maxVarint32Bytes
     if (need > this.buffer.length) this.grow(need)
     const { buffer } = this
-    let at = writeVarint32(buffer, this.end, size)
+    let at = writeCount(buffer, this.end, size)
     buffer[at++] = 0
-    at = writeVarint64(buffer, at, timestampDelta)
-    at = writeVarint32(buffer, at, this.count)
-    at = writeField(buffer, at, key)
-    at = writeField(buffer, at, value)
-    this.end = headers.length === 0 ? writeVarint32(buffer, at, 0) : writeHeaders(buffer, at, headers)
-    this.count++
-    return this.end
+    if (isSoon) buffer[at++] = timestampDelta << 1
+    else at = writeVarint64(buffer, at, timestampDelta)
+    at = writeCount(buffer, at, count)
+    if (key === null) buffer[at++] = nullLength
+    else at = writeField(buffer, at, key)
+    if (value === null) buffer[at++] = nullLength
+    else {
+      at = writeCount(buffer, at, valueBytes)
+      setBytes.call(buffer, value, at)
+      at += valueBytes
+    }
+    if (headers.length === 0) buffer[at++] = 0
+    else at = writeHeaders(buffer, at, headers)
+    this.count = count + 1
+    this.end = at
+    return at
   }
 
   private grow(need: number): void {
@@ -159,30 +180,42 @@ export class RecordBatchBuilder {
   }
 }
 
-/** The size of the key, value and headers, including their length prefixes. */
-function bodyBytes(key: Uint8Array | null, value: Uint8Array | null, headers: readonly HeaderBytes[]): number {
-  let size = fieldBytes(key) + fieldBytes(value)
-  if (headers.length === 0) return size + 1
-  size += sizeOfVarint32(headers.length)
-  for (const header of headers) size += fieldBytes(header.key) + fieldBytes(header.value)
+/** This and `writeCount` handle varints that aren't negative. They are short enough for V8 to inline every use. */
+function sizeOfCount(count: number): number {
+  return count < 64 ? 1 : count < 8192 ? 2 : sizeOfVarint32(count)
+}
+
+function writeCount(buffer: Uint8Array, position: number, count: number): number {
+  let at = position
+  let rest = count << 1
+  for (; rest >>> 7 !== 0; rest >>>= 7) buffer[at++] = rest | 128
+  buffer[at] = rest
+  return at + 1
+}
+
+function headersBytes(headers: readonly HeaderBytes[]): number {
+  let size = sizeOfCount(headers.length)
+  for (let index = 0; index < headers.length; index++) {
+    size += fieldBytes(headers[index]!.key) + fieldBytes(headers[index]!.value)
+  }
   return size
 }
 
 function fieldBytes(field: Uint8Array | null): number {
-  return field === null ? 1 : sizeOfVarint32(field.length) + field.length
+  return field === null ? 1 : sizeOfCount(field.length) + field.length
 }
 
 function writeField(buffer: Uint8Array, position: number, field: Uint8Array | null): number {
   if (field === null) return writeVarint32(buffer, position, -1)
   const { length } = field
-  const at = writeVarint32(buffer, position, length)
-  if (length > loopCopyBytes) buffer.set(field, at)
+  const at = writeCount(buffer, position, length)
+  if (length > loopCopyBytes) setBytes.call(buffer, field, at)
   else for (let index = 0; index < length; index++) buffer[at + index] = field[index]!
   return at + length
 }
 
 function writeHeaders(buffer: Uint8Array, position: number, headers: readonly HeaderBytes[]): number {
-  let at = writeVarint32(buffer, position, headers.length)
+  let at = writeCount(buffer, position, headers.length)
   for (const header of headers) {
     at = writeField(buffer, at, header.key)
     at = writeField(buffer, at, header.value)
