@@ -49,8 +49,11 @@ export function textToBytes(text: string): Uint8Array {
 
 /** Returns the position after the encoded text. There must be space for three bytes per UTF-16 unit. */
 export function writeText(text: string, bytes: Uint8Array, start: number): number {
+  return text.length <= shortLength ? encodeShort(text, bytes, start) : encodeAt(text, bytes, start)
+}
+
+function encodeShort(text: string, bytes: Uint8Array, start: number): number {
   const { length } = text
-  if (length > shortLength) return encodeAt(text, bytes, start)
   for (let index = 0; index < length; index++) {
     const unit = text.charCodeAt(index)
     if (unit > 0x7f) return encodeAt(text, bytes, start)
