@@ -9,12 +9,14 @@ import { unpack } from '../shared/unpack.js'
 
 export class KeyedRecords extends RecordReader {
   private buffer: Buffer | undefined
+  private readonly hasGaps: boolean
 
   /**
    * Throws SEGMENT_DAMAGED or UNSUPPORTED_COMPRESSION_TYPE, because such a batch may hold the latest value of any key.
    */
   constructor(batch: RecordBatchView) {
     super()
+    this.hasGaps = batch.recordCount <= batch.lastOffsetDelta
     if (!batch.crcMatches()) {
       throw new StreamBusError('SEGMENT_DAMAGED', `the batch at offset ${batch.baseOffset} fails its CRC-32C`)
     }
@@ -29,6 +31,18 @@ export class KeyedRecords extends RecordReader {
 
   get name(): string {
     return nameOfKey(this.buffer!, this.keyStart, this.keyEnd)
+  }
+
+  /** Like `next`, but may first skip up to `maxCount` records below `offset`, by reading only their lengths. */
+  nextToward(offset: number, maxCount: number): boolean {
+    const { cursor } = this
+    const endIndex = this.hasGaps ? 0 : Math.min(offset - this.baseOffset, this.index + maxCount, this.recordCount)
+    try {
+      for (; this.index < endIndex; this.index++) cursor.skip(cursor.int32())
+    } catch {
+      this.buffer = undefined
+    }
+    return this.next()
   }
 
   override next(): boolean {

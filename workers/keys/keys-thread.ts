@@ -49,7 +49,7 @@ export class KeysThread {
     const catchUp: IndexerContext['catchUp'] = (topic, read) => slots.run(topics.named(topic), read)
     this.send = send
     this.context = { logs, loop, maintenance, cache: new RunCache(disk), catchUp }
-    this.queries = new Queries(logs, loop.nowMs)
+    this.queries = new Queries(logs, loop)
     loop.every(tickMs, () => this.tick(loop.nowMs()))
   }
 

@@ -2,6 +2,7 @@
  * Answers read queries. The index supplies offsets, but the log is the authority on what is stored there.
  * Runs on: keys worker. Touches: indexes, logs (reads).
  */
+import type { EventLoop } from '#core/frontend/event-loop.js'
 import type { Account } from '#core/frontend/fair/account.js'
 import { AsyncGate } from '#core/frontend/shards/async-gate.js'
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
@@ -13,6 +14,7 @@ import type { Indexer } from './indexer.js'
 import type { Logs } from './logs.js'
 import type { PartitionIndex } from './partition-index.js'
 import { type Found, RecordFinder, type WantedRecord, WrongEntry } from './record-finder.js'
+import { SharedQuestion } from './shared-question.js'
 import type { RunningQuery } from './waiters.js'
 
 /** The entries of a page, and the first entry that didn't fit. */
@@ -37,24 +39,26 @@ const hugeBytes = 2 << 20
 
 export class Queries {
   private readonly logs: Logs
+  private readonly bounds: SharedQuestion<[{ readonly logStartOffset: number }, agreedEnd: number]>
   /** These gates bound the records in memory, and keep look-ups from queueing behind pages. */
   private readonly slots: Readonly<Record<'single' | 'range' | 'list' | 'huge', AsyncGate>>
   /** The topic in which an account has just read a huge batch. Its next query there will probably do the same. */
   private readonly hugeTopics = new WeakMap<Account, string>()
 
-  constructor(logs: Logs, nowMs: () => number) {
-    const gateOf = (window: number): AsyncGate => new AsyncGate({ name: 'reads', window, nowMs })
+  constructor(logs: Logs, loop: EventLoop) {
+    const gateOf = (window: number): AsyncGate => new AsyncGate({ name: 'reads', window, nowMs: loop.nowMs })
     this.slots = { single: gateOf(32), range: gateOf(8), list: gateOf(2), huge: gateOf(1) }
     this.logs = logs
+    this.bounds = new SharedQuestion(loop, (id) => Promise.all([logs.describe(id), logs.agreedEnd(id)]))
   }
 
   async read(indexer: Indexer, runningQuery: RunningQuery, query: KeyQuery): Promise<KeyAnswer> {
     const { partitionId, topic } = indexer.partition
     check(indexer, query)
-    const [{ logStartOffset }, coverOffset] = await Promise.all([
-      this.logs.describe(partitionId),
-      query.coverOffset < 0 ? this.logs.agreedEnd(partitionId) : query.coverOffset,
-    ])
+    const [{ logStartOffset }, coverOffset] =
+      query.coverOffset < 0
+        ? await this.bounds.ask(partitionId)
+        : [await this.logs.describe(partitionId), query.coverOffset]
     // Wait for the index first, so that a partition that is still being indexed doesn't take up the slots.
     await indexer.search(runningQuery, coverOffset, () => undefined)
     const { single, range, list, huge } = this.slots
@@ -84,10 +88,11 @@ export class Queries {
     let { coverOffset } = query
     for (let attempt = 1; ; attempt++) {
       await this.logs.turns.turn(account, 'keys')
-      const { wanted, next, endOffset } = await indexer.search(runningQuery, coverOffset, (index) => ({
-        ...select(index, query),
-        endOffset: index.endOffset,
-      }))
+      const [{ wanted, next }, endOffset] = await indexer.search(
+        runningQuery,
+        coverOffset,
+        (index) => [select(index, query), index.endOffset] as const,
+      )
       const finder = new RecordFinder(query, wanted)
       try {
         await finder.read(this.logs, partitionId, runningQuery)

@@ -109,8 +109,11 @@ export class RecordFinder {
     if (!isWanted()) return
     let first: Ranked | undefined
     const records = new KeyedRecords(batch)
-    for (let count = 0; isWanted() && records.next(); count++) {
-      if (count % recordsPerSlice === 0) yield
+    for (let sliceEndOffset = 0; isWanted() && records.nextToward(this.next()!.offset, recordsPerSlice); ) {
+      if (records.offset >= sliceEndOffset) {
+        sliceEndOffset = records.offset + recordsPerSlice
+        yield
+      }
       this.skipBelow(records.offset)
       if (this.next()?.offset !== records.offset) continue
       const found = this.unread.pop()!

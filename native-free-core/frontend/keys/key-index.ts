@@ -73,8 +73,9 @@ export class KeyIndex {
   }
 
   async latest(partitionId: number, key: Uint8Array, options: LatestOptions = {}): Promise<LatestRecord> {
-    const answer = await this.ask(partitionId, encodeQuery({ ...options, kind: 'latest', key })).answer
-    return { ...answer, record: keyRecordsIn(answer.batches)[0] }
+    const query = encodeQuery({ kind: 'latest', key, ...options })
+    const { endOffset, logStartOffset, batches } = await this.ask(partitionId, query).answer
+    return { endOffset, logStartOffset, record: keyRecordsIn(batches)[0] }
   }
 
   /** A key's records from `fromOffset` to before `belowOffset`, each as a batch of its own. Needs `key.index: all`. */

@@ -105,6 +105,12 @@ export function encodeAnswer(answer: KeyAnswer): Uint8Array {
   return writer.written()
 }
 
+function readNames(reader: ByteReader): Uint8Array[] {
+  const names: Uint8Array[] = []
+  for (let left = reader.count(); left > 0; left--) names.push(reader.blob())
+  return names
+}
+
 /** Throws MALFORMED_FRAME. */
 export function decodeAnswer(bytes: Uint8Array): KeyAnswer {
   const reader = new ByteReader(bytes)
@@ -113,7 +119,7 @@ export function decodeAnswer(bytes: Uint8Array): KeyAnswer {
     logStartOffset: reader.i64(),
     offset: reader.i64(),
     batches: reader.blob(),
-    names: Array.from({ length: reader.count() }, () => reader.blob()),
+    names: readNames(reader),
     cursor: reader.blob(),
   }
 }

@@ -50,7 +50,7 @@ export function getEntry<Value, Key>(
     const [record] = keyRecordsIn(batch)
     if (record === undefined) return undefined
     await source.codecs.value.prepare?.(record.value)
-    const value = source.decodeOne('value', source.codecs.value, { ...record, partition })
+    const value = source.decodeOne('value', source.codecs.value, { partition, ...record })
     return { value, offset: record.offset, timestampMs: record.timestampMs }
   })
 }

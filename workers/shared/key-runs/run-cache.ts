@@ -18,6 +18,10 @@ class RecentBlocks {
     this.maxBytes = maxBytes
   }
 
+  has(id: number): boolean {
+    return this.newer.has(id) || this.older.has(id)
+  }
+
   get(id: number, read: () => RunBlock): RunBlock {
     const known = this.newer.get(id)
     if (known !== undefined) return known
@@ -57,7 +61,8 @@ export class RunCache {
     const file = this.files.get(path) ?? this.open(path)
     this.files.delete(path)
     this.files.set(path, file)
-    return this.block.fill(0, this.disk.read(file, this.block, number * blockBytes))
+    const sizeBytes = this.disk.read(file, this.block, number * blockBytes)
+    return sizeBytes === blockBytes ? this.block : this.block.fill(0, sizeBytes)
   }
 
   close(path: string): void {

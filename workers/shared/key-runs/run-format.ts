@@ -64,6 +64,57 @@ export function writeRepeat(block: Buffer, position: number, difference: number)
   return writeVarint64(block, writeVarint32(block, position, sameName), difference)
 }
 
+/**
+ * Returns the name's highest mark below `belowMark` in the block. It makes no strings, unlike `readEntries`. Throws if
+ * the entries are malformed.
+ */
+export function markBelowIn(block: Buffer, name: string, belowMark: number): number | undefined {
+  const cursor = new VarintCursor().over(block, BlockLayout.entriesAt, blockBytes)
+  let found: number | undefined
+  // The current entry's name begins with this many bytes of the wanted name.
+  let matched = 0
+  let isWanted = false
+  for (let left = block.readUInt16BE(BlockLayout.countAt); left > 0; left--) {
+    if (!isWanted) left = skipSharing(cursor, matched, left)
+    const shared = cursor.int32()
+    if (shared !== sameName) {
+      if (isWanted) break
+      let at = cursor.skip(cursor.int32())
+      const end = cursor.position
+      // A name that shares more has the same byte that put its predecessor below the wanted name.
+      if (shared <= matched) {
+        for (matched = shared; at < end && matched < name.length && block[at] === name.charCodeAt(matched); at++)
+          matched++
+        if (at < end && (matched === name.length || block[at]! > name.charCodeAt(matched))) break
+        isWanted = matched === name.length
+      }
+    }
+    if (isWanted) {
+      const mark = (found ?? 0) + cursor.int64()
+      if (mark >= belowMark) break
+      found = mark
+    } else cursor.int64()
+  }
+  return found
+}
+
+/**
+ * Skips the entries that share more than `matched` bytes, as long as their lengths take one byte each. Returns how many
+ * of `count` are left, which is at least one.
+ */
+function skipSharing(cursor: VarintCursor, matched: number, count: number): number {
+  const { bytes } = cursor
+  let at = cursor.position
+  let left = count
+  for (; left > 1 && bytes[at]! >> 1 > matched && (bytes[at]! | bytes[at + 1]!) < 128; left--) {
+    at += 2 + (bytes[at + 1]! >> 1)
+    while (bytes[at]! > 127) at++
+    at++
+  }
+  cursor.position = at
+  return left
+}
+
 /** Reads up to `most` entries. Throws if they are malformed. */
 export function readEntries(block: Buffer, most: number): RunBlock {
   const cursor = new VarintCursor().over(block, BlockLayout.entriesAt, blockBytes)

@@ -5,7 +5,7 @@
 import { systemErrorCode } from '../disk.js'
 import { countBelow, type EntryCursor, type SortedEntries } from './entry.js'
 import type { RunCache } from './run-cache.js'
-import { blockBytes, BlockLayout, isSealed, readEntries, type RunBlock, runFormat } from './run-format.js'
+import { blockBytes, BlockLayout, isSealed, markBelowIn, readEntries, type RunBlock, runFormat } from './run-format.js'
 
 /** The constructor and every search may throw it. */
 export class DamagedRun extends Error {
@@ -19,6 +19,9 @@ export class DamagedRun extends Error {
 
 type Entry = Omit<EntryCursor, 'next'>
 
+/** A block is decoded and cached after this many searches in a row, because more will probably follow. */
+const maxSearchesInPlace = 4
+
 export class Run implements SortedEntries {
   readonly path: string
   readonly sizeBytes: number
@@ -28,6 +31,8 @@ export class Run implements SortedEntries {
   private readonly blockCount: number
   private readonly salt: number
   private readonly firstId: number
+  private searchedNumber = -1
+  private searchCount = 0
 
   constructor(cache: RunCache, path: string) {
     this.cache = cache
@@ -48,17 +53,25 @@ export class Run implements SortedEntries {
   }
 
   nameFrom(name: string): string | undefined {
-    return this.around(name, 0).from?.name
+    return this.entryFrom(name, 0)?.name
   }
 
   markFrom(name: string, mark: number): number | undefined {
-    const { from } = this.around(name, mark)
+    const from = this.entryFrom(name, mark)
     return from?.name === name ? from.mark : undefined
   }
 
   markBelow(name: string, mark: number): number | undefined {
-    const { below } = this.around(name, mark)
-    return below?.name === name ? below.mark : undefined
+    const number = this.blocksBelow(name, mark) - 1
+    if (number < 0) return undefined
+    this.searchCount = number === this.searchedNumber ? this.searchCount + 1 : 1
+    this.searchedNumber = number
+    if (this.searchCount <= maxSearchesInPlace && !this.cache.blocks.has(this.firstId + number)) {
+      return this.withBytes(number, (bytes) => markBelowIn(bytes, name, mark))
+    }
+    const block = this.decoded(number)
+    const index = entriesBelow(block, name, mark) - 1
+    return block.names[index] === name ? block.marks[index] : undefined
   }
 
   /** Bypasses the block cache. */
@@ -84,16 +97,22 @@ export class Run implements SortedEntries {
     this.cache.close(this.path)
   }
 
-  /** Returns the last entry below the given one, and the entry after that. */
-  private around(name: string, mark: number): { below: Entry | undefined; from: Entry | undefined } {
-    const isBelow = ({ names, marks }: RunBlock, index: number): boolean =>
-      names[index]! < name || (names[index] === name && marks[index]! < mark)
-    const next = countBelow(this.blockCount, (number) => isBelow(this.firstEntry(number), 0))
+  /** Returns the first entry that is not below the given one. */
+  private entryFrom(name: string, mark: number): Entry | undefined {
+    const next = this.blocksBelow(name, mark)
     const first = next < this.blockCount ? entryAt(this.firstEntry(next), 0) : undefined
-    if (next === 0) return { below: undefined, from: first }
-    const block = this.cache.blocks.get(this.firstId + next - 1, () => this.read(next - 1))
-    const count = countBelow(block.names.length, (index) => isBelow(block, index))
-    return { below: entryAt(block, count - 1), from: entryAt(block, count) ?? first }
+    if (next === 0) return first
+    const block = this.decoded(next - 1)
+    return entryAt(block, entriesBelow(block, name, mark)) ?? first
+  }
+
+  /** Counts the blocks that begin below the given entry. */
+  private blocksBelow(name: string, mark: number): number {
+    return countBelow(this.blockCount, (number) => isBelow(this.firstEntry(number), 0, name, mark))
+  }
+
+  private decoded(number: number): RunBlock {
+    return this.cache.blocks.get(this.firstId + number, () => this.read(number))
   }
 
   private firstEntry(number: number): RunBlock {
@@ -101,10 +120,14 @@ export class Run implements SortedEntries {
   }
 
   private read(number: number, maxEntries = blockBytes): RunBlock {
+    return this.withBytes(number, (bytes) => readEntries(bytes, maxEntries))
+  }
+
+  private withBytes<Result>(number: number, use: (block: Buffer) => Result): Result {
     try {
       const block = this.cache.read(this.path, number)
       if (!isSealed(block, this.salt, number)) throw new Error(`block ${number} fails its check`)
-      return readEntries(block, maxEntries)
+      return use(block)
     } catch (error) {
       throw this.failure(error)
     }
@@ -116,6 +139,14 @@ export class Run implements SortedEntries {
     const code = systemErrorCode(error)
     return code === 'EMFILE' || code === 'ENFILE' ? error : new DamagedRun(this.path, error)
   }
+}
+
+function isBelow({ names, marks }: RunBlock, index: number, name: string, mark: number): boolean {
+  return names[index]! < name || (names[index] === name && marks[index]! < mark)
+}
+
+function entriesBelow(block: RunBlock, name: string, mark: number): number {
+  return countBelow(block.names.length, (index) => isBelow(block, index, name, mark))
 }
 
 function entryAt({ names, marks }: RunBlock, index: number): Entry | undefined {
