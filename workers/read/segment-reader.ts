@@ -39,6 +39,9 @@ export const maxOpenSegments = 64
 const maxEnds = 32
 const tidyIntervalMs = 2000
 const indexEntryBytes = 8
+/** An index is read in pages, so the last nine steps of a search share one read. */
+const indexPage = new Uint8Array(4096)
+const indexView = new DataView(indexPage.buffer)
 
 export class SegmentReader {
   private readonly disk: Disk
@@ -60,8 +63,10 @@ export class SegmentReader {
     const fromPosition = segment.ends.get(offset) ?? this.indexedPosition(segment, offset, endPosition)
     segment.ends.delete(offset)
     const { position, sizeBytes } = findBatch(path, (into, at) => this.disk.read(segment.file, into, at), {
-      ...wanted,
       fromPosition,
+      endPosition,
+      offset,
+      highWatermark,
     })
     const lengthBytes = Math.min(Math.max(sizeBytes, maxBytes), endPosition - position)
     return { segment, partitionId, position, lengthBytes, highWatermark }
@@ -96,17 +101,21 @@ export class SegmentReader {
   }
 
   private searchIndex(file: FileHandle, relativeOffset: number, limit: number): number {
-    const entry = new Uint8Array(indexEntryBytes)
-    const view = new DataView(entry.buffer)
+    let pageNumber = -1
+    let pageBytes = 0
     let low = 0
     let high = Math.floor(this.disk.size(file) / indexEntryBytes)
     let position = 0
     while (low < high) {
       const middle = (low + high) >> 1
-      if (this.disk.read(file, entry, middle * indexEntryBytes) < indexEntryBytes) return 0
-      if (view.getInt32(0) > relativeOffset) high = middle
+      const number = Math.floor((middle * indexEntryBytes) / indexPage.length)
+      const at = (middle * indexEntryBytes) % indexPage.length
+      if (number !== pageNumber) pageBytes = this.disk.read(file, indexPage, number * indexPage.length)
+      pageNumber = number
+      if (at + indexEntryBytes > pageBytes) return 0
+      if (indexView.getInt32(at) > relativeOffset) high = middle
       else {
-        position = view.getInt32(4)
+        position = indexView.getInt32(at + 4)
         low = middle + 1
       }
     }

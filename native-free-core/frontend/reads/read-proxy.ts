@@ -51,6 +51,8 @@ export interface ReadRings {
 /** One read returns about this much, or one batch. */
 export const coldReadBytes = 1 << 20
 const maxReadsInRing = 16
+/** Small answers share a turn of the event loop up to this size. A turn for each makes a get by key a fifth slower. */
+const turnBytes = 128 * 1024
 const nothing = new Uint8Array(0)
 
 export class ReadProxy implements ReplySource {
@@ -81,16 +83,18 @@ export class ReadProxy implements ReplySource {
 
   drain(): boolean {
     const replies = this.rings?.replies
-    if (replies === undefined || !replies.next()) return false
-    const at = replies.bodyPosition
-    const code = replies.view.getInt32(at + errorCodeAt, true)
-    const start = at + ColdReadReply.bytesAt
-    const read = this.sent.shift()
-    read?.onRead(code, replies.bytes, start, start + replies.view.getUint32(at + ColdReadReply.lengthAt, true))
-    replies.release()
+    if (replies === undefined || replies.isEmpty()) return false
+    for (let takenBytes = 0, left = maxReadsInRing; left > 0 && takenBytes < turnBytes && replies.next(); left--) {
+      const at = replies.bodyPosition
+      const code = replies.view.getInt32(at + errorCodeAt, true)
+      const start = at + ColdReadReply.bytesAt
+      const lengthBytes = replies.view.getUint32(at + ColdReadReply.lengthAt, true)
+      this.sent.shift()?.onRead(code, replies.bytes, start, start + lengthBytes)
+      replies.release()
+      takenBytes += lengthBytes
+    }
     this.needsRing ||= this.sent.length > 0
     this.next()
-    this.flush()
     return !replies.isEmpty()
   }
 
@@ -110,6 +114,7 @@ export class ReadProxy implements ReplySource {
       if (read.isCancelled) read.onRead(0, nothing, 0, 0)
       else this.send(read)
     }
+    this.flush()
   }
 
   private send(read: ColdRead): void {
@@ -134,7 +139,6 @@ export class ReadProxy implements ReplySource {
     requests.publish()
     this.sent.push(read)
     this.needsRing = true
-    this.flush()
   }
 
   private open(): { requests: RingProducer; replies: RingConsumer; doorbell: Doorbell } {

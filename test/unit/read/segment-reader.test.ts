@@ -52,6 +52,17 @@ describe('the segment reader', () => {
     expect(indexOpens).to.equal(1)
   })
 
+  it('finds every batch through an index of several pages', () => {
+    const disk = new MemoryDisk({ random: new Random(1) })
+    const log = newLog(disk, { ...smallConfig, segmentBytes: 1e6, segmentIndexBytes: 1e5, indexIntervalBytes: 1 })
+    batches = appendSingles(log, 1200)
+    segment = log.segmentFor(0)!
+    reader = new SegmentReader(disk)
+    expect(disk.sizeOf(segment.path.replace(/log$/, 'index'))).to.be.above(4096)
+    for (let offset = 1199; offset >= 0; offset--)
+      expect(Buffer.compare(read(offset, 1, 1200), batches[offset]!)).to.equal(0)
+  })
+
   it('ends at the high watermark, though the file holds more', () => {
     expect(Buffer.from(read(45, 1e6, 50))).to.deep.equal(Buffer.concat(batches.slice(45, 50)))
     expect(() => read(50, 1e6, 50)).to.throw('no record batch')
