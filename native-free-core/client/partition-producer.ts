@@ -24,6 +24,7 @@ import { BatchRefusalError } from '#core/base/errors/batch-refusal-error.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { BatchOptions, HeaderBytes } from '#core/storage/log/record-batch-builder.js'
 import { type BackoffOptions, backoffMs, retryBackoff } from './backoff.js'
+import { BatchGrowth, grownBatchBytes } from './batch-growth.js'
 import { type BuilderPool, ProduceBatch } from './produce-batch.js'
 
 /** The broker remembers this many batches per producer. With more in flight, it could not detect duplicates. */
@@ -44,6 +45,8 @@ export const noIdentity: ProducerIdentity = { producerId: -1, producerEpoch: -1 
 
 export interface PartitionProducerOptions {
   readonly batchBytes: number
+  /** Whether a batch that has to wait may grow beyond `batchBytes`. */
+  readonly mayGrow?: boolean
   readonly deliveryTimeoutMs: number
   readonly maxInFlight: number
   readonly codec?: BatchOptions['codec']
@@ -54,6 +57,11 @@ export interface PartitionProducerOptions {
 export class PartitionProducer {
   readonly topic: string
   readonly partition: number
+  /**
+   * Undefined if batches must not grow. A refusal for size ends growth. So does a record with a key, because a get by
+   * key reads the record's whole batch.
+   */
+  growth: BatchGrowth | undefined
   /** The sealed, unfinished batches, oldest first. The first `inFlightCount` are in flight, unless one was refused. */
   private readonly batches: ProduceBatch[] = []
   private open: ProduceBatch | undefined
@@ -95,6 +103,7 @@ export class PartitionProducer {
     this.partition = partition
     this.options = options
     this.limitBytes = options.batchBytes
+    this.growth = options.mayGrow ? new BatchGrowth() : undefined
     this.pool = pool
     this.onDone = onDone
   }
@@ -135,9 +144,18 @@ export class PartitionProducer {
   isFullFor(key: Uint8Array | null, value: Uint8Array | null, headers: readonly HeaderBytes[]): boolean {
     const { open } = this
     if (open === undefined) return false
-    if (headers.length > 0) return open.builder.sizeWith(key, value, headers) > this.limitBytes
+    const limitBytes = open.isGrown && key === null && this.growth !== undefined ? grownBatchBytes : this.limitBytes
+    if (headers.length > 0) return open.builder.sizeWith(key, value, headers) > limitBytes
     const recordBytes = recordOverheadBytes + (key === null ? 0 : key.length) + (value === null ? 0 : value.length)
-    return open.memoryBytes + recordBytes > this.limitBytes
+    return open.memoryBytes + recordBytes > limitBytes
+  }
+
+  /** Raises the limit of the full open batch, if it has to wait anyway. Returns false if it must be sealed instead. */
+  grow(nowMs: number): boolean {
+    const open = this.open!
+    if (open.isGrown || !this.isHeldUp || this.identity?.isTransactional || !this.growth?.isAllowed(nowMs)) return false
+    open.isGrown = true
+    return true
   }
 
   /** Adds a record to the open batch and returns that batch. */
@@ -155,6 +173,7 @@ export class PartitionProducer {
     }
     open.memoryBytes = open.builder.append(key, value, timestampMs, headers)
     open.recordCount++
+    if (key !== null) this.growth = undefined
     return open
   }
 
@@ -277,7 +296,10 @@ export class PartitionProducer {
       this.hasGap = !this.identity?.isTransactional
       return this.finish(batch, this.tooLarge(batch, error))
     }
-    this.limitBytes = Math.min(this.limitBytes, batch.builder.sizeBytes >> 1)
+    const { sizeBytes } = batch.builder
+    this.growth = undefined
+    // The refusal of a grown batch says nothing about those of the usual size.
+    if (sizeBytes <= this.options.batchBytes) this.limitBytes = Math.min(this.limitBytes, sizeBytes >> 1)
     this.divide(batch)
   }
 

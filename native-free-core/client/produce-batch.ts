@@ -48,6 +48,8 @@ export class ProduceBatch {
   /** The index of this batch's first record within `whole`. */
   readonly firstIndex: number
   state: BatchState = 'open'
+  /** Whether it may exceed the usual size, because it had to wait. */
+  isGrown = false
   /** It includes the records that were taken out. */
   recordCount = 0
   /** For each record, its index in the builder, or its own error. Undefined until a record is taken out. */

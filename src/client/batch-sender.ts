@@ -169,6 +169,13 @@ export class BatchSender {
     this.listener.due(slot)
   }
 
+  /** Handles an open batch that has no space for the next record. One that grows is still sent as soon as it can be. */
+  growOrSeal(slot: Slot): void {
+    if (!slot.producer.grow(this.nowMs())) return this.sealFull(slot)
+    slot.isDue = true
+    this.listener.due(slot)
+  }
+
   /** Seals the slot's open batch because it is large enough. */
   sealFull(slot: Slot): void {
     this.seal(slot)
@@ -294,9 +301,11 @@ export class BatchSender {
   // Responses.
 
   acknowledged(slot: Slot, batch: ProduceBatch, baseOffset: number): void {
+    // Schedule this first, so that the queued batches leave before a writer that waits in `ready` fills the next ones.
+    this.schedulePump()
+    slot.producer.growth?.acknowledged(batch.memoryBytes, Date.now())
     slot.producer.acknowledged(batch, baseOffset)
     this.activate(slot)
-    this.schedulePump()
   }
 
   refused(slot: Slot, batch: ProduceBatch, error: StreamBusError): void {

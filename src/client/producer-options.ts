@@ -43,7 +43,10 @@ export interface ProducerOptions {
    * Who acknowledges a record. -1 (default): all in-sync replicas; 1: the leader; 0: no broker, so records may be lost.
    */
   readonly acks?: -1 | 0 | 1 | undefined
-  /** A batch is sent when it reaches this size. Default 256 KiB. */
+  /**
+   * A batch is sent when it reaches this size. Default 256 KiB; unless you set it, a batch that has to wait may grow to
+   * 1 MiB.
+   */
   readonly batchBytes?: number | undefined
   /** A batch is sent when it reaches this age. Default 1; 0 sends at the end of the current turn of the event loop. */
   readonly lingerMs?: number | undefined
@@ -172,6 +175,8 @@ export function senderOptionsOf(
   const codec = codecOf(options.compression ?? 'none')
   const partition = {
     batchBytes: inRange('batchBytes', options.batchBytes ?? 256 * KiB, 1, 64 * MiB),
+    // With acks 0, a batch that is too large would be lost unnoticed. Compressing a larger one would block for longer.
+    mayGrow: options.batchBytes === undefined && acks !== 0 && codec === 0,
     deliveryTimeoutMs: inRange('deliveryTimeoutMs', options.deliveryTimeoutMs ?? 120_000, 1, 2 ** 31),
     // Without sequence numbers, allow only one batch in flight, so that none overtakes a retry.
     maxInFlight: isIdempotent || acks === 0 ? maxBatchesInFlight : 1,

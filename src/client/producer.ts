@@ -423,14 +423,14 @@ export class Producer {
       const partition = chosen ?? topic.partitioner.partitionOf(key)
       slot = topic.slots[partition] ?? this.addSlot(topic, topic.info!, partition)
       if (!slot.producer.isFullFor(key, value, headers)) break
-      sender.sealFull(slot)
+      sender.growOrSeal(slot)
     }
     const { producer } = slot
     const nowMs = sender.nowMs()
     const before = producer.openBatch?.memoryBytes ?? 0
     const batch = producer.append(key, value, timestampMs ?? nowMs, headers, nowMs)
     this.bufferedBytes += batch.memoryBytes - before
-    if (batch.memoryBytes >= this.batchBytes) sender.sealFull(slot)
+    if (batch.memoryBytes >= this.batchBytes && !batch.isGrown) sender.sealFull(slot)
     else if (!slot.isLingering) sender.linger(slot)
     // Comparing is cheaper than the garbage collector's write barrier.
     if (this.lastBatch !== batch) this.lastBatch = batch
