@@ -177,6 +177,20 @@ export class PartitionProducer {
     return open
   }
 
+  /** Adds a record without headers to the open batch. Returns its size, or 0 if it needs `isFullFor` and `append`. */
+  appendSmall(key: Uint8Array | null, value: Uint8Array, nowMs: number): number {
+    const { open } = this
+    if (open === undefined || (key !== null && this.growth !== undefined)) return 0
+    const before = open.memoryBytes
+    const limitBytes = open.isGrown && this.growth !== undefined ? grownBatchBytes : this.limitBytes
+    if (before + recordOverheadBytes + (key === null ? 0 : key.length) + value.length > limitBytes) return 0
+    const after = open.builder.appendSmall(key, value, nowMs)
+    if (after === 0) return 0
+    open.memoryBytes = after
+    open.recordCount++
+    return after - before
+  }
+
   /** Closes the open batch to new records and queues it for sending. */
   seal(): void {
     const { open } = this

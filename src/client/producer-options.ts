@@ -144,7 +144,7 @@ export function checkTypedRecordNames(record: object, isStrict: boolean | undefi
  * Runs for every record. It is cheap because `for in` takes the names from the object's shape, and they are compared by
  * address.
  */
-function hasUnknownField(record: object): boolean {
+export function hasUnknownField(record: object): boolean {
   for (const name in record) {
     const isUsual = name === 'topic' || name === 'value' || name === 'key'
     if (!isUsual && name !== 'headers' && name !== 'partition' && name !== 'timestampMs') return true

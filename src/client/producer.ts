@@ -27,6 +27,7 @@ import { inspect, type InspectArguments, inspectAs } from './inspect.js'
 import {
   checkRecordNames,
   type DeliveryReport,
+  hasUnknownField,
   inRange,
   MiB,
   type Partitioner,
@@ -155,6 +156,28 @@ export class Producer {
    * if (!producer.write({ topic: 'orders', value: 'two apples' })) await producer.ready()
    */
   write(record: ProducerRecord): boolean {
+    return this.appendUsual(record) ? this.bufferedBytes < this.bufferBytes : this.writeAny(record)
+  }
+
+  /**
+   * The short path, for bytes that only have to join an open batch. Returns false and adds nothing for any other record,
+   * so `writeAny` reports every mistake.
+   */
+  private appendUsual(record: ProducerRecord): boolean {
+    const topic = this.lastTopic
+    if (topic === undefined || topic.name !== record.topic) return false
+    const { key = null, value } = record
+    if (!(value instanceof Uint8Array) || !(key === null || key instanceof Uint8Array)) return false
+    if (record.headers !== undefined || record.timestampMs !== undefined || hasUnknownField(record)) return false
+    if (this.tracing !== undefined || this.partitioner !== undefined) return false
+    const slot = topic.slots[record.partition ?? topic.partitioner.partitionOf(key)]
+    if (slot === undefined || !slot.isLingering) return false
+    const sizeBytes = slot.producer.appendSmall(key, value, this.sender.nowMs())
+    this.bufferedBytes += sizeBytes
+    return sizeBytes > 0
+  }
+
+  private writeAny(record: ProducerRecord): boolean {
     const topic = this.topicOf(record.topic)
     const traced = this.checkedAndTraced(record)
     if (topic.info === undefined || isUnknown(record.partition, topic)) {

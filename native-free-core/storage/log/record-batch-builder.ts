@@ -135,6 +135,32 @@ export class RecordBatchBuilder {
     return at
   }
 
+  /**
+   * Like `append` without headers, but faster. Returns 0 and adds nothing unless the record is small, has the
+   * batch's latest timestamp, and fits the memory that the builder has.
+   */
+  appendSmall(key: Uint8Array | null, value: Uint8Array, timestampMs: number): number {
+    const { buffer, view, count } = this
+    const delta = timestampMs - this.firstTimestamp
+    if (count === 0 || timestampMs !== this.largestTimestamp || delta > 63) return 0
+    const valueBytes = value.length
+    const size = (key === null ? 1 : fieldBytes(key)) + valueBytes + (valueBytes < 64 ? 4 : 5) + sizeOfCount(count)
+    const start = this.end + (size < 64 ? 1 : 2)
+    const end = start + size
+    if (size >= 8192 || end > buffer.length) return 0
+    // A varint of one byte is written as two, and the next field overwrites the second.
+    view.setUint16(this.end, shortVarint(size), true)
+    view.setUint16(start, delta << 9, true)
+    const at = writeCount(buffer, start + 2, count)
+    buffer[at] = nullLength
+    view.setUint16(key === null ? at + 1 : writeField(buffer, at, key), shortVarint(valueBytes), true)
+    setBytes.call(buffer, value, end - 1 - valueBytes)
+    buffer[end - 1] = 0
+    this.count = count + 1
+    this.end = end
+    return end
+  }
+
   private grow(need: number): void {
     const larger = new Uint8Array(Math.max(this.buffer.length * 2, need))
     larger.set(this.buffer.subarray(0, this.end))
@@ -191,6 +217,11 @@ function writeCount(buffer: Uint8Array, position: number, count: number): number
   for (; rest >>> 7 !== 0; rest >>>= 7) buffer[at++] = rest | 128
   buffer[at] = rest
   return at + 1
+}
+
+/** Returns the varint of 0 to 8191 as a little-endian number. */
+function shortVarint(count: number): number {
+  return count < 64 ? count << 1 : ((count << 1) & 127) | 128 | ((count >> 6) << 8)
 }
 
 function headersBytes(headers: readonly HeaderBytes[]): number {

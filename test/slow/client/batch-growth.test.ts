@@ -5,14 +5,14 @@
  */
 import { expect } from 'chai'
 import { grownBatchBytes } from '#core/client/batch-growth.js'
-import { type Client, connect, type Producer, type ProducerOptions } from '#src/client/index.js'
+import { type Client, connect, type Producer, type ProducerOptions, type ProducerRecord } from '#src/client/index.js'
 import { KafkaFixture } from '../../support/kafka-fixture.js'
 import { withStoppedClock } from '../../support/stopped-clock.js'
 import { TcpProxy } from '../../support/tcp-proxy.js'
 
 const usualBytes = 256 * 1024
-const valueBytes = 10_000
-const warmUpCount = 900
+const valueBytes = 8000
+const warmUpCount = 1100
 const topic = 't'
 
 describe('a batch that has to wait', () => {
@@ -40,8 +40,10 @@ describe('a batch that has to wait', () => {
     sizes = []
   }
 
-  function next(key?: string): { topic: string; key: string | undefined; value: string } {
-    return { topic, key, value: String(writtenCount++).padEnd(valueBytes) }
+  /** Text and bytes alternate, because they take different paths. */
+  function next(key?: string): ProducerRecord {
+    const text = String(writtenCount++).padEnd(valueBytes)
+    return { topic, key: key && Buffer.from(key), value: writtenCount % 3 === 0 ? text : Buffer.from(text) }
   }
 
   function write(producer: Producer, count: number, key?: string): Promise<void> {
@@ -87,15 +89,15 @@ describe('a batch that has to wait', () => {
     await start()
     const producer = await warmProducer({ lingerMs: 60_000 })
     sizes = []
-    await Promise.all(Array.from({ length: 5 * 26 + 30 }, () => producer.send(next())))
-    expect(sizes.map((size) => Math.floor(size / valueBytes))).to.deep.equal([26, 26, 26, 26, 26, 30])
+    await Promise.all(Array.from({ length: 5 * 32 + 40 }, () => producer.send(next())))
+    expect(sizes.map((size) => Math.floor(size / valueBytes))).to.deep.equal([32, 32, 32, 32, 32, 40])
   })
 
   scenario('counts against bufferBytes', async () => {
     await start()
-    const producer = await warmProducer({ bufferBytes: 170 * valueBytes })
+    const producer = await warmProducer({ bufferBytes: 210 * valueBytes })
     while (producer.write(next()));
-    expect(writtenCount - warmUpCount).to.equal(170)
+    expect(writtenCount - warmUpCount).to.equal(210)
     await producer.flush()
   })
 
@@ -134,7 +136,7 @@ describe('a batch that has to wait', () => {
   scenario("doesn't grow after a record with a key", async () => {
     await start()
     const producer = await warmProducer()
-    await Promise.all([write(producer, 140), write(producer, 1, 'key'), write(producer, 300)])
+    await Promise.all([write(producer, 171), write(producer, 1, 'key'), write(producer, 300)])
     expect(Math.max(...sizes)).to.be.at.most(usualBytes)
   })
 
