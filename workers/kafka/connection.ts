@@ -25,24 +25,15 @@ import { FrameDecoder } from '../shared/kafka-lane/frame-decoder.js'
 import type { CloseReason } from '../shared/kafka-lane/kafka-metrics.js'
 import type { KafkaThread } from './kafka-thread.js'
 import { KafkaQuota } from './kafka-quota.js'
-import { joinResponses, type LaneResponse } from '../shared/kafka-lane/lane-response.js'
+import type { LaneResponse } from '../shared/kafka-lane/lane-response.js'
 import type { LoanRest } from '../shared/kafka-lane/loan-rest.js'
 import { ConnectionLane } from './lane/connection-lane.js'
 import type { Loan } from './lane/loan.js'
 import { Login } from './login.js'
 import { RequestClock } from './request-clock.js'
+import { type Pending, ResponseQueue } from './response-queue.js'
 import type { Origin } from './servers.js'
 import { WrongBrokerDetector } from './wrong-broker-detector.js'
-
-interface Pending {
-  readonly isProduce: boolean
-  readonly blocks: Block[]
-  /** Roughly the memory that the request uses until it is answered. */
-  weightBytes: number
-  response: readonly Uint8Array[] | undefined
-  /** Stands for `response` on the lane, unless a batch is refused. */
-  onLane: LaneResponse | undefined
-}
 
 /** The memory of the objects for one element of a request and its response. */
 const elementBytes = 256
@@ -59,9 +50,6 @@ const leaderlessWithRecordsMs = 10_000
 /** How much of the client id is shown in connection lists. */
 const listedCharacters = 200
 const noSubscriptions: ListedConnection['subscriptions'] = new Map()
-const noBlocks: Block[] = []
-/** The lane's responses that leave in the next write. */
-const joinable: LaneResponse[] = []
 
 let lastConnectionId = 0
 
@@ -94,8 +82,7 @@ export class KafkaConnection implements KafkaCaller, Connection {
   private readonly frames = new FrameDecoder()
   private readonly clock = new RequestClock()
   private readonly wrongBroker = new WrongBrokerDetector()
-  private readonly pending: Pending[] = []
-  private pendingBytes = 0
+  private readonly pending = new ResponseQueue()
   private isFlushDue = false
   private isAdvanceDue = false
   private isAtGate = false
@@ -154,7 +141,7 @@ export class KafkaConnection implements KafkaCaller, Connection {
   }
 
   get isProducing(): boolean {
-    return this.pending[0]?.isProduce === true || this.loan !== undefined
+    return this.pending.isProducing || this.loan !== undefined
   }
 
   /** The bytes of received requests that haven't started. */
@@ -283,8 +270,7 @@ export class KafkaConnection implements KafkaCaller, Connection {
 
   private startInHandler(isProduce: boolean): void {
     const { frames, login } = this
-    const pending: Pending = { isProduce, blocks: [], weightBytes: 0, response: undefined, onLane: undefined }
-    this.pending.push(pending)
+    const pending = this.pending.add(isProduce)
     this.lane?.interrupt()
     // Only Produce is done with its bytes when it has started.
     const frame = isProduce ? frames.takeFrame() : frames.takeFrame().slice()
@@ -300,9 +286,8 @@ export class KafkaConnection implements KafkaCaller, Connection {
     if (!this.lane.scan()) return false
     const { lane } = broker
     const nowMs = performance.now()
-    const weightBytes = (lane.topicCount + lane.batchCount + 1) * elementBytes
-    this.pending.push({ isProduce: true, blocks: noBlocks, weightBytes, response: undefined, onLane: lane.response })
-    this.pendingBytes += weightBytes
+    this.pending.add(true, lane.response)
+    this.pending.hold((lane.topicCount + lane.batchCount + 1) * elementBytes)
     this.movesRecords = true
     this.lastRequest = produceMessage.name
     this.quota?.spend('produce', frames.nextLength)
@@ -322,11 +307,7 @@ export class KafkaConnection implements KafkaCaller, Connection {
 
   private explain(draft: LaneResponse): void {
     this.broker.router.turns.enter(this.account, 'kafka')
-    const response = this.lane!.finish(draft)
-    const pending = this.pending.find(({ onLane }) => onLane === draft)
-    if (pending === undefined) return
-    pending.response = response
-    pending.onLane = undefined
+    this.pending.replace(draft, this.lane!.finish(draft))
   }
 
   abandon(): void {
@@ -378,7 +359,7 @@ export class KafkaConnection implements KafkaCaller, Connection {
     if (length > 0) {
       if (!isProduce || !this.isProducing) return false
       if (length >= Math.min(maxPending, config.maxInFlightRequestsPerConnection)) return false
-      if (this.batches.sizeBytes + this.pendingBytes >= config.maxInFlightBytesPerConnection) return false
+      if (this.batches.sizeBytes + this.pending.weightBytes >= config.maxInFlightBytesPerConnection) return false
     }
     // Heartbeats and fetches continue while the shards are full.
     return (!isProduce && this.frames.nextLength <= maxUnsentBytes) || bufferBudget.admits(this)
@@ -419,8 +400,7 @@ export class KafkaConnection implements KafkaCaller, Connection {
   /** Adds memory to the newest request's account until it is answered. */
   hold(sizeBytes: number): void {
     if (this.isClosed) return
-    this.pending.at(-1)!.weightBytes += sizeBytes
-    this.pendingBytes += sizeBytes
+    this.pending.hold(sizeBytes)
     this.countMemory()
   }
 
@@ -434,20 +414,14 @@ export class KafkaConnection implements KafkaCaller, Connection {
     const { pending, socket } = this
     this.isFlushDue = false
     socket.cork()
-    while (pending[0]?.response !== undefined || pending[0]?.onLane?.isComplete === true) {
-      const { response, onLane, blocks, weightBytes } = pending.shift()!
-      this.pendingBytes -= weightBytes
-      if (onLane === undefined) this.write(response!, blocks)
-      else joinable.push(onLane)
-      if (joinable.length > 0 && pending[0]?.onLane?.isComplete !== true) this.write([joinResponses(joinable)])
-    }
+    pending.writeTo(this)
     socket.uncork()
     if (this.login.failure !== undefined) this.drop('access', this.login.failure)
     this.progressed()
   }
 
   /** The socket may read the blocks until it calls back, so they are released only then. */
-  private write(response: readonly Uint8Array[], blocks: readonly Block[] = noBlocks): void {
+  write(response: readonly Uint8Array[], blocks: readonly Block[] = []): void {
     const { router, metrics } = this.broker
     if (!this.socket.writable) return
     const onSent = (error?: Error | null): void => {
@@ -482,8 +456,8 @@ export class KafkaConnection implements KafkaCaller, Connection {
 
   countMemory(): void {
     const before = this.heldBytes
-    const { frames, pendingBytes, readAhead, socket, loan } = this
-    const ownBytes = frames.sizeBytes + pendingBytes + readAhead.sizeBytes + socket.writableLength
+    const { frames, pending, readAhead, socket, loan } = this
+    const ownBytes = frames.sizeBytes + pending.weightBytes + readAhead.sizeBytes + socket.writableLength
     this.heldBytes = this.isClosed ? 0 : ownBytes + (loan?.heldBytes ?? 0)
     this.broker.bufferBudget.add(this.heldBytes - before)
   }
@@ -531,7 +505,7 @@ export class KafkaConnection implements KafkaCaller, Connection {
     this.socket.destroy()
     this.frames.clear()
     this.ownQuota?.close()
-    this.pending.length = 0
+    this.pending.clear()
     this.replaceFetchSession(undefined)
     this.readAhead.discard()
     this.broker.bufferBudget.delete(this)
