@@ -160,8 +160,8 @@ export class Producer {
   }
 
   /**
-   * The short path, for bytes that only have to join an open batch. Returns false and adds nothing for any other record,
-   * so `writeAny` reports every mistake.
+   * The short path, for bytes that only have to join an open batch. Returns false and adds nothing for any other
+   * record, so `writeAny` reports every mistake.
    */
   private appendUsual(record: ProducerRecord): boolean {
     const topic = this.lastTopic
