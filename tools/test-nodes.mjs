@@ -17,6 +17,7 @@ const versions = { 22: '22.23.3', 24: '24.21.0' }
 /** Threads, files and native modules, and whole brokers with their clients. */
 const closestToNode = [
   /\/(unit|slow)\/(broker|disk|metadata-worker|peer|read|ring|sync|workers-shared)\//,
+  /\/slow\/kafka\/shard-sockets\./,
   /\/(scenario|slow)\/(client-faults|data-vector|in-process|kill|security)\./,
 ]
 
