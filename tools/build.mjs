@@ -135,7 +135,7 @@ const eagerParts = {
 }
 
 /**
- * The client's class refers to typed topics, which the console never opens. They would take 2 kB of its size.
+ * The client's class refers to typed topics and streams, which the console never opens. They would take over 2 kB.
  * @type {import('esbuild').Plugin}
  */
 const withoutTypedTopics = {
@@ -143,6 +143,7 @@ const withoutTypedTopics = {
   setup(setup) {
     const contents = 'export let TypedTopic, TypedProducer, TypedConsumer'
     setup.onLoad({ filter: /client\/typed-topic\.ts$/ }, () => ({ contents }))
+    setup.onLoad({ filter: /client\/stream\.ts$/ }, () => ({ contents: 'export let Stream, StreamClient' }))
   },
 }
 
@@ -155,6 +156,28 @@ const withoutExactJson = {
   setup(setup) {
     const contents = 'export const defaultFormat = () => JSON'
     setup.onLoad({ filter: /client\/json\/json-format\.ts$/ }, () => ({ contents }))
+  },
+}
+
+/**
+ * The console sends one record at a time. So it sends no lists, reuses no memory, and has no batch that could grow.
+ * @type {import('esbuild').Plugin}
+ */
+const withoutBulkSending = {
+  name: 'without-bulk-sending',
+  setup(setup) {
+    setup.onLoad({ filter: /client\/send-group\.ts$/ }, () => ({ contents: 'export let SendGroup' }))
+    setup.onLoad({ filter: /client\/batch-growth\.ts$/ }, () => ({
+      contents: 'export let grownBatchBytes; export class BatchGrowth { acknowledged() {} isAllowed() {} }',
+    }))
+    setup.onLoad({ filter: /client\/record-encoder\.ts$/ }, () => ({
+      contents: `import { bytesOrNull, headersToBytes } from './text-bytes.js'
+        export class RecordEncoder {
+          key = (key) => bytesOrNull(key, 'key')
+          value = bytesOrNull
+          headers = headersToBytes
+        }`,
+    }))
   },
 }
 
@@ -230,6 +253,7 @@ const sharedNames = [
   'removeSubscription removeSlot refusedForSize refusedForSequence refusedForNow partitionUnknown nextToSend sealFull',
   'needsIdentity mustSendBefore forgetAll continueAt closeWhole batchSealed addFailed waitBeforeRetry workOnSeveral',
   'isFullFor hasSpaceFor isHeldUp setIdentity takeOut failAll sealAll addSlot firstIndex',
+  'appendSmall growOrSeal isGrown mayGrow',
   'isTokenRenewable isInCluster connectAtMs addSubscription isAsked stopReason readKeyAndValue',
 ].flatMap((line) => line.split(' '))
 const shortNames = {
@@ -307,6 +331,7 @@ const consolePage = {
     eagerParts,
     withoutTypedTopics,
     withoutExactJson,
+    withoutBulkSending,
     markPrivateNames,
   ],
   mangleProps: markedName,
