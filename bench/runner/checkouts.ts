@@ -21,7 +21,7 @@ export type Connect = typeof connect
 
 export const isOurs = (subject: string): boolean => subject.startsWith('streambus')
 export const twinOf = (subject: string, checkout: string): string => `${subject}@${checkout}`
-/** Returns the subject that a twin stands beside. Any other subject is its own original. */
+/** Returns the subject that a twin is compared with, or the subject itself if it is not a twin. */
 export const originalOf = (subject: string): string => subject.split('@')[0]!
 export const checkoutOf = (subject: string): string => subject.slice(originalOf(subject).length + 1) || root
 

@@ -228,7 +228,7 @@ export class ShardThread {
         shard.sockets = this.sockets = this.openSockets!(message)
         return
       case 'lend':
-        // Many sockets may come at once, and nobody reads them meanwhile.
+        // Many sockets may arrive at once, and each stays unread until its message is handled.
         running.nextControlMs = 0
         return this.sockets!.borrow(message.frontEnd, message.loan, running.needsImage ? -1 : running.image.version)
       case 'image':
