@@ -12,7 +12,6 @@ import type { Figures } from '../runner/benchmark.js'
 import type { Connect } from '../runner/checkouts.js'
 import { threadFigures } from '../single/figures.js'
 import type { ProduceLoad } from '../single/rows.js'
-import { socketThreadOf } from '../single/socket-thread.js'
 import { followedBy } from '../support/followed-by.js'
 import { cpuSecondsOf } from '../support/processes.js'
 
@@ -47,8 +46,6 @@ export async function flatOut(connect: Connect, load: FlatOutLoad): Promise<Figu
     await write(producer, topic, values, load.warmUpSeconds)
     const figures = await metered(load, () => write(producer, topic, values, load.seconds))
     if (failure !== undefined) throw failure
-    // The socket thread is recognised by the bytes that it has read, so nothing else may read much.
-    if (load.hasSocketThread) return figures
     const place = { topic, partitionCount: partitions, partitionId: 0, startOffset: 0 }
     const places = ranges.map((_, partition) => ({ ...place, partition }))
     const sent = { tag, count: values.count, ranges: ranges.map(({ bounds }) => bounds) }
@@ -84,13 +81,12 @@ async function metered(load: FlatOutLoad, produce: () => Promise<number>): Promi
   const records = await produce()
   const seconds = (performance.now() - startMs) / 1000
   const threads = threadCpuMs(pid)
-  const socketId = load.hasSocketThread && socketThreadOf(pid, [...threads.keys()])
   return {
     seconds,
     recordsPerSecond: records / seconds,
     mebibytesPerSecond: (records * load.recordBytes) / seconds / (1 << 20),
     brokerSecondsPerMillion: ((cpuSecondsOf(pid) - brokerBefore) / records) * 1e6,
     clientSecondsPerMillion: ((cpuSecondsOf(process.pid) - clientBefore) / records) * 1e6,
-    ...(load.isByThread && threadFigures(pid, threadsBefore, threads, records, socketId)),
+    ...(load.isByThread && threadFigures(pid, threadsBefore, threads, records)),
   }
 }

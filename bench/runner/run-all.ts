@@ -12,7 +12,7 @@ import { root, savedPath } from './results.js'
 import { interruptedExitCode } from './run-benchmark.js'
 
 const singleRows = [
-  'produce-100,produce-1k,threads,threads-sockets,consume-100,consume-100-decoded,rate-10k-p1,pauses',
+  'produce-100,produce-1k,threads,consume-100,consume-100-decoded,rate-10k-p1,pauses',
   'loopback,raw-segment,raw-journal-10k,start,memory',
 ].join()
 const kafkaRows = '100-default,1k-default,consume,kcat,kcat-consume,wide,consume-wide,raw-segment,loopback'

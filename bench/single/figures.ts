@@ -16,8 +16,6 @@ const titles: Readonly<Record<string, Figure>> = {
   shardSecondsPerMillion: { title: 'the shard, µs a record' },
   otherSecondsPerMillion: detail('other threads, µs a record'),
   shardsPerMain: { title: 'shards that main can feed', isHigherBetter: true },
-  socketSecondsPerMillion: { title: 'the socket thread, µs a record' },
-  shardsPerSocketThread: { title: 'shards that a socket thread can feed', isHigherBetter: true },
   compilingPercent: { ...detail('JVMs compiling, % of a core'), isNeutral: true },
   gcPausesPerMinute: detail('all threads, GC pauses over 1 ms a minute'),
   p50Ms: { title: 'P50, ms' },
@@ -72,23 +70,21 @@ export function figuresOf(result: RunResult): Figures {
   return Object.fromEntries(defined)
 }
 
-/** Main has the id of the process. With one partition, the busiest other thread without sockets is its shard. */
+/** Main has the id of the process. With one partition, the busiest other thread is its shard. */
 export function threadFigures(
   pid: number,
   before: ReadonlyMap<number, number>,
   after: ReadonlyMap<number, number>,
   records: number,
-  socketId?: number,
 ): Record<string, number> {
   const costOf = (id: number): number => ((after.get(id)! - (before.get(id) ?? 0)) * 1000) / records
-  const others = [...after.keys()].filter((id) => id !== pid && id !== socketId).map(costOf)
+  const others = [...after.keys()].filter((id) => id !== pid).map(costOf)
   const shard = Math.max(...others)
   return {
     mainSecondsPerMillion: costOf(pid),
     shardSecondsPerMillion: shard,
     otherSecondsPerMillion: others.reduce((sum, cost) => sum + cost, -shard),
     shardsPerMain: shard / costOf(pid),
-    ...(socketId && { socketSecondsPerMillion: costOf(socketId), shardsPerSocketThread: shard / costOf(socketId) }),
   }
 }
 

@@ -32,8 +32,6 @@ export interface ProduceLoad {
   readonly rate?: number | { readonly halfOf: RowId }
   /** Also gives the CPU time of each thread. The row must omit `batchBytes`. */
   readonly isByThread?: true
-  /** With `isByThread`: a second broker is measured, which has one thread for its sockets. */
-  readonly hasSocketThread?: true
 }
 
 export type LoadSpec =
@@ -183,15 +181,7 @@ const throughputRows: readonly Row[] = [
     load: { ...large, partitions: 1, isByThread: true },
     subjects: both,
     figures: threadFigures,
-    aims: [{ figure: 'shardsPerMain', atLeast: 32 }],
-  },
-  {
-    id: 'threads-sockets',
-    name: 'the same with `socketThreads: 1`',
-    load: { ...large, partitions: 1, isByThread: true, hasSocketThread: true },
-    subjects: ['streambus-ws'],
-    figures: [...threadFigures, 'socketSecondsPerMillion', 'shardsPerSocketThread'],
-    aims: [{ figure: 'shardsPerMain', atLeast: 8, subject: 'streambus-ws' }],
+    aims: [{ figure: 'shardsPerMain', atLeast: 32, subject: 'streambus-ws' }],
   },
   {
     id: 'produce-1k-os',

@@ -50,7 +50,6 @@ export class StreamBus extends ServerSubject {
   protected server: ServerProcess | undefined
   private client: Client | undefined
   private crashed: CrashedFolder | undefined
-  private withSocketThread: StreamBus | undefined
   private isFilled = false
 
   private readonly options: StreamBusOptions
@@ -87,7 +86,6 @@ export class StreamBus extends ServerSubject {
     switch (load.kind) {
       case 'produce':
       case 'replay':
-        if (load.hasSocketThread) return (await this.brokerWithSocketThread()).flatOut(request, load)
         return load.batchBytes === undefined ? this.flatOut(request, load) : this.produce(request, load)
       case 'consume':
         return this.consume(request, load.isDecoded)
@@ -124,14 +122,6 @@ export class StreamBus extends ServerSubject {
     const brokerPid = (load.isByThread ? this.ownServer() : this.server)?.pid
     const given = { ...load, target: { servers: [this.address] }, brokerPid, topic, seconds, warmUpSeconds }
     return this.figures(request, await this.clientProcess.run('flatOut', given))
-  }
-
-  /** Starts it on first use. */
-  private async brokerWithSocketThread(): Promise<StreamBus> {
-    const folder = join(this.options.folder, 'socket-thread')
-    this.withSocketThread ??= new StreamBus({ ...this.options, folder, environment: { STREAMBUS_SOCKET_THREADS: '1' } })
-    if (!this.withSocketThread.isUp) await this.withSocketThread.start()
-    return this.withSocketThread
   }
 
   private async consume(request: Request, isDecoded: boolean): Promise<RunResult> {
@@ -204,7 +194,6 @@ export class StreamBus extends ServerSubject {
   }
 
   async stop(): Promise<void> {
-    await this.withSocketThread?.stop()
     const isForeign = this.options.address !== undefined
     if (isForeign)
       await this.client

@@ -320,6 +320,7 @@ export class Broker implements ClusterAccess {
       otherFrontEnds: () => fleet.frontEndMetrics,
       startFilters: (listener, router) => startFilterWorker(fleet, this.config, this.dataFolder, listener, router),
       startWorker: this.startWorker(),
+      passSocket: (shard, start) => fleet.sockets.pass(shard, start),
       localKeys: this.keys!,
       tracer: this.tracing?.tracer,
       startForwarding: (services) => this.member?.startForwarding(services),

@@ -21,6 +21,7 @@ import {
   readProduceResponse,
 } from '#core/wire/protocol/codecs.generated.js'
 import type { Call, Connection } from './connection.js'
+import type { BatchSocket } from './platform/platform.js'
 
 export interface SenderOptions {
   readonly acks: number
@@ -52,6 +53,8 @@ export interface Slot {
   partitionId: number
   /** The connection that carries all of the slot's batches in flight. */
   connection: Connection
+  /** Set if a produce socket of that connection carries them instead. */
+  socket?: BatchSocket | undefined
   isActive: boolean
   isLingering: boolean
   /** Whether the open batch is old enough to send. It keeps taking records until it can be sent. */
@@ -237,6 +240,15 @@ export class BatchSender {
     const { acks } = this.options
     for (let batch = this.nextOf(slot, nowMs); batch !== undefined; batch = this.nextOf(slot, nowMs)) {
       if (this.isBeyondFrame(slot, batch, nowMs)) continue
+      // oxlint-disable-next-line no-unused-labels -- The bundles for browsers leave this statement out.
+      nodeOnly: {
+        const socket = slot.connection.produceSockets?.socketFor(partitionId, batch, this.options)
+        // On another way, the batch could overtake those in flight. Their answers activate the slot again.
+        if (socket !== slot.socket && producer.isSending) return true
+        slot.socket = socket
+        if (socket?.send(this, slot, batch, acks, nowMs)) continue
+        if (socket !== undefined) return false
+      }
       const answer = new ProduceAnswer(this, slot, batch, acks)
       if (!slot.connection.produce(partitionId, acks, batch.bytes!, answer)) return false
       producer.sent(batch)

@@ -6,6 +6,7 @@
  * Everything written in one event-loop turn is sent as one frame. Every platform's socket guarantees that the session's
  * buffer can be reused once `send` returns.
  */
+// oxlint-disable no-unused-labels -- The bundles for browsers leave out the statements that are labelled nodeOnly.
 import { ByteReader } from '#core/base/bytes/byte-reader.js'
 import type { ByteWriter } from '#core/base/bytes/byte-writer.js'
 import { backoffMs, retryBackoff } from '#core/client/backoff.js'
@@ -26,7 +27,7 @@ import type { Cluster } from './cluster/cluster.js'
 import { decompressWith } from './compression.js'
 import { inspect, type InspectArguments, inspectAs } from './inspect.js'
 import { Link, type Token } from './link.js'
-import type { Platform, TlsOptions } from './platform/platform.js'
+import type { Platform, ProduceSockets, TlsOptions } from './platform/platform.js'
 import { type ServerAddress, ServerList } from './server-address.js'
 import { planRenewal, renewIfDue } from './token-renewal.js'
 import { abortable, delay, type Waiter } from './waiter.js'
@@ -116,6 +117,7 @@ export class Connection {
   /** Counts deliveries and new subscriptions. */
   deliveryCount = 0
   cluster: Cluster | undefined
+  declare produceSockets: ProduceSockets | undefined
   private loadingCluster: Promise<void> | undefined
   readonly platform: Platform
   readonly decompress: Decompress
@@ -163,8 +165,17 @@ export class Connection {
         subscriptionEnded: (push) => this.subscriptions.get(push.subscriptionId)?.subscriptionEnded(push),
         pushed: (api, body) => {
           if (api === Api.Leaders) this.leadersPushed(body)
-          // oxlint-disable-next-line no-unused-labels -- The bundles for browsers leave this statement out.
-          nodeOnly: this.platform.pushed?.(api, body)
+          nodeOnly: if (api === Api.ProduceSocket) {
+            const { tls, requestTimeoutMs } = options
+            const home = {
+              url: this.address.url,
+              tls,
+              requestTimeoutMs,
+              maxInFlightBytes: this.hello!.maxInFlightBytes,
+            }
+            this.produceSockets ??= this.platform.produceSockets?.({ ...home, drop: (error) => this.drop(error) })
+            this.produceSockets?.offered(body)
+          } else this.platform.pushed?.(api, body)
           for (const user of this.users) user.pushed?.(api, body)
         },
       },
@@ -255,6 +266,7 @@ export class Connection {
 
   /** Whether a response is outstanding. */
   get isWaiting(): boolean {
+    nodeOnly: if (this.produceSockets?.isWaiting) return true
     return this.session.isWaiting
   }
 
@@ -331,7 +343,6 @@ export class Connection {
       opened: (token) => {
         this.session.opened(Date.now(), token)
         link.send(this.session.takeFrame()!)
-        // oxlint-disable-next-line no-unused-labels -- The bundles for browsers leave this statement out.
         nodeOnly: if (typeof this.#options.token === 'function') planRenewal(this, link, token)
       },
       received: (frame) => {
@@ -403,6 +414,10 @@ export class Connection {
   }
 
   private lost(error: StreamBusError): void {
+    nodeOnly: {
+      this.produceSockets?.close(error)
+      this.produceSockets = undefined
+    }
     for (const user of this.users) user.lost(error)
     this.reportState('lost', error)
   }
@@ -433,7 +448,7 @@ export class Connection {
     if (this.session.state === 'offline' && nowMs >= this.session.connectAtMs) this.connect()
     const error = this.session.tick(nowMs)
     if (error !== undefined) this.drop(error)
-    // oxlint-disable-next-line no-unused-labels -- The bundles for browsers leave this statement out.
+    nodeOnly: this.produceSockets?.tick(nowMs)
     nodeOnly: renewIfDue(this, this.links[0], nowMs)
     for (const user of this.users) user.tick(nowMs)
     this.flush()
@@ -441,6 +456,7 @@ export class Connection {
 
   /** Sends the buffered messages. It runs automatically at the end of the turn. */
   flush(): void {
+    nodeOnly: this.produceSockets?.flush()
     const link = this.links[0]
     if (link === undefined || !link.isOpen) return
     const frame = this.session.takeFrame()
@@ -577,6 +593,7 @@ export class Connection {
     clearInterval(this.timer)
     this.flush()
     this.session.close(closedError())
+    nodeOnly: this.produceSockets?.close(closedError())
     this.cluster?.close()
     this.failWaiters(closedError())
     this.links.shift()?.close()

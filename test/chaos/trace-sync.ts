@@ -1,6 +1,6 @@
 /**
  * `npm run trace:sync`: a broker under strace, to see for each acknowledgement the synced write that completed before
- * it, for our client and for a Kafka producer whose socket a shard reads.
+ * it, for our client on main, and for both protocols on sockets that a shard reads.
  * Then a canary, whose commits are written without O_DSYNC: it must be caught.
  *
  * From the order of the system calls:
@@ -22,6 +22,7 @@ import { connect } from '#src/client/index.js'
 import { KafkaClient } from '../support/kafka-client.js'
 import { batchOf, metricAt } from '../support/kafka-fixture.js'
 import { onShards } from '../support/kafka-lane.js'
+import { socketBatches } from '../support/produce-sockets.js'
 import { until } from '../support/until.js'
 import { checkOptions } from '../support/options.js'
 import { freePort } from '#src/tools/bench/free-port.js'
@@ -103,6 +104,11 @@ function acknowledgementsIn(sent: Buffer): number {
   return count
 }
 
+/** A produce socket's answers have 28 bytes each, and no frames. */
+function socketAcknowledgementsIn(sent: Buffer): number {
+  return sent.subarray(0, 8).equals(Buffer.of(0, 0, 0, 24, 0, Api.Produce, 0, 1)) ? sent.length / 28 : 0
+}
+
 /** The name of the topic, followed by the count of one partition, as only Kafka's responses to Produce have it. */
 function kafkaAcknowledgementsIn(sent: Buffer): number {
   return sent.toString('latin1').split('\x07traced\x02\0\0\0').length - 1
@@ -148,7 +154,7 @@ function judgeOrder(
   for (const { batches } of commits) figures.batches += batches
   for (const send of sends) {
     const sent = bytesOf(send.text)
-    const acknowledged = acknowledgementsIn(sent) + kafkaAcknowledgementsIn(sent)
+    const acknowledged = acknowledgementsIn(sent) + socketAcknowledgementsIn(sent) + kafkaAcknowledgementsIn(sent)
     if (acknowledged === 0) continue
     figures.frames++
     figures.acknowledged += acknowledged
@@ -178,6 +184,27 @@ async function produce(port: number): Promise<void> {
   await client.close()
 }
 
+/** Returns the number of acknowledged batches. Each partition gets one a round, so few syncs make a busy producer. */
+async function produceOverSockets(port: number): Promise<number> {
+  const client = await connect({ server: `127.0.0.1:${port}` })
+  const partitions = [...Array(128).keys()]
+  await client.admin().createTopic({ name: 'busy', partitions: partitions.length })
+  const producer = client.producer({ lingerMs: 0 })
+  let count = 0
+  await until(
+    'shards have read produce sockets',
+    async () => {
+      for (let round = 0; round < 5; round++, count += partitions.length) {
+        await Promise.all(partitions.map((partition) => producer.send({ topic: 'busy', partition, value: 'x' })))
+      }
+      return (await metricAt(port, socketBatches)) >= recordCount
+    },
+    120_000,
+  )
+  await client.close()
+  return count
+}
+
 /** Returns the number of acknowledged batches. */
 async function produceOverKafka(port: number, kafkaPort: number): Promise<number> {
   const client = await KafkaClient.connect(`127.0.0.1:${kafkaPort}`)
@@ -195,11 +222,11 @@ async function produceOverKafka(port: number, kafkaPort: number): Promise<number
 }
 
 /** Throws when an acknowledgement came too early. */
-async function traceBroker(isCanary: boolean, shards = 1): Promise<Figures> {
+async function traceBroker(isCanary: boolean, shards = 1, frontEnd = 'auto'): Promise<Figures> {
   const folder = mkdtempSync(join(tmpdir(), 'streambus-trace-'))
   const tracePath = join(folder, 'trace')
   const [port, kafkaPort] = [await freePort(), isCanary ? -1 : await freePort()]
-  let kafkaCount = 0
+  let busyCount = 0
   const environment = { STREAMBUS_TEST_SIDE_FILE: join(folder, 'side'), STREAMBUS_TEST_NO_DSYNC: '1' }
   const broker = new BrokerProcess(
     {
@@ -207,6 +234,7 @@ async function traceBroker(isCanary: boolean, shards = 1): Promise<Figures> {
       port,
       kafkaPort,
       shards,
+      frontEnd,
       journalMemoryBytes: shards * (4 << 20),
       ...(isCanary ? { diskModule } : {}),
     },
@@ -217,14 +245,15 @@ async function traceBroker(isCanary: boolean, shards = 1): Promise<Figures> {
   try {
     await broker.ready
     await produce(port)
-    if (!isCanary) kafkaCount = await produceOverKafka(port, kafkaPort)
+    if (!isCanary) busyCount = await produceOverKafka(port, kafkaPort)
+    if (frontEnd === 'ws') busyCount += await produceOverSockets(port)
   } finally {
     await broker.stop()
   }
   let figures: Figures | undefined
   try {
     figures = judge(readTrace(tracePath))
-    if (figures.acknowledged <= kafkaCount) throw new Error('the trace lacks acknowledgements')
+    if (figures.acknowledged <= busyCount) throw new Error('the trace lacks acknowledgements')
     return figures
   } finally {
     if (figures !== undefined || isCanary) rmSync(folder, { recursive: true })
@@ -248,13 +277,17 @@ async function main(): Promise<void> {
     console.log('left out: trace:sync, because strace is missing; get it with: apt-get install strace')
     return
   }
-  for (const shards of [1, 4]) {
-    const figures = await traceBroker(false, shards)
+  for (const [shards, frontEnd] of [
+    [1, 'auto'],
+    [1, 'ws'],
+    [4, 'ws'],
+  ] as const) {
+    const figures = await traceBroker(false, shards, frontEnd)
     if (figures.acknowledged === 0 || figures.commits === 0) throw new Error('the trace shows no acknowledgement')
     console.log(
       `trace:sync: ${figures.acknowledged} acknowledgements in ${figures.frames} frames, each after the return ` +
         `of the O_DSYNC write that holds it; ` +
-        `${figures.commits} commits with ${figures.batches} batches; shards: ${shards}`,
+        `${figures.commits} commits with ${figures.batches} batches; shards: ${shards}, frontEnd: ${frontEnd}`,
     )
   }
   await expectCanaryCaught()

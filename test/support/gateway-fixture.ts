@@ -27,12 +27,8 @@ import { workersIn } from '#src/broker/test-hooks.js'
 import { findWorkers } from '#src/broker/worker-files.js'
 import { FakeShard, type FakeShardOptions } from './fake-shard.js'
 
-/** Set STREAMBUS_SOCKET_THREADS to run the suites with socket threads. That leaves out uws. */
-const socketThreads = Number(process.env['STREAMBUS_SOCKET_THREADS'] ?? 0)
-
 /** The front ends that this Node.js can run: the parity suite runs on each. */
-export const frontEnds: readonly ('uws' | 'ws')[] =
-  uwsBinaryPath() === undefined || socketThreads > 0 ? ['ws'] : ['uws', 'ws']
+export const frontEnds: readonly ('uws' | 'ws')[] = uwsBinaryPath() === undefined ? ['ws'] : ['uws', 'ws']
 
 const topicId = '0123456789abcdef0123456789abcdef'
 const clusterId = 'fedcba9876543210fedcba9876543210'
@@ -76,7 +72,7 @@ export class GatewayFixture {
   }
 
   static async open(options: FixtureOptions = {}): Promise<GatewayFixture> {
-    const config = brokerConfigOf({ port: 0, dataFolder: '/nowhere', socketThreads, ...options.config })
+    const config = brokerConfigOf({ port: 0, dataFolder: '/nowhere', ...options.config })
     const doorbell = createDoorbell()
     const shardCount = options.shardCount ?? 1
     const shards = Array.from({ length: shardCount }, () => new FakeShard({ ...options.shard, mainDoorbell: doorbell }))

@@ -447,13 +447,6 @@ export const parts: readonly Part[] = [
     },
   },
   {
-    name: 'socket-threads',
-    job: 'clients',
-    when: 'occasional',
-    paths: ['src/broker/gateway/'],
-    steps: { busy: ['STREAMBUS_SOCKET_THREADS=2 npm test -- test/unit/gateway test/slow/gateway test/unit/http'] },
-  },
-  {
     name: 'raft',
     job: 'packages',
     when: 'occasional',

@@ -31,7 +31,6 @@ const entryPoints = {
   'workers/peer': 'workers/peer/main.ts',
   'workers/metadata': 'workers/metadata/main.ts',
   'workers/jobs': 'workers/jobs/main.ts',
-  'workers/sockets': 'src/broker/gateway/socket-threads/main.ts',
   'workers/load': 'src/tools/bench/thread/main.ts',
 }
 

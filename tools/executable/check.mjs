@@ -68,11 +68,10 @@ async function checkTracing(machine, executable) {
   }
 }
 
-/** HTTP/2, a heap flag and a socket thread each load code only when they are used. */
+/** HTTP/2 and a heap flag each load code only when they are used. */
 async function checkLazyModules(machine, executable) {
   const environment = machine.environment({
     NODE_OPTIONS: '--max-old-space-size=1024',
-    STREAMBUS_SOCKET_THREADS: '1',
     STREAMBUS_TLS_CERTIFICATE_FILE: 'certificates/localhost.crt',
     STREAMBUS_TLS_KEY_FILE: 'certificates/localhost.key',
   })

@@ -2,12 +2,13 @@
  * A shard worker's entry point: steps its thread, and sleeps on the doorbell between steps.
  * Runs on: shard worker. Touches: its port (read without an event loop).
  *
- * Unless the shard has borrowed sockets, the event loop gets one turn a second, for the garbage collection observer.
+ * Unless the shard has sockets, the event loop gets one turn a second, for the garbage collection observer.
  */
 import { parentPort, workerData } from 'node:worker_threads'
 import { setNativeCopy } from '#core/base/bytes/copy-bytes.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { FromShard, ShardSettings, ToShard } from '#core/threads/mailbox/control.js'
+import { hasShardSockets } from '#core/threads/mailbox/socket-loans.js'
 import { loadDisk } from '../shared/disk.js'
 import { adviseHugePages } from '../shared/huge-pages.js'
 import { installNativeCrc32c } from '../shared/native-crc32c.js'
@@ -23,8 +24,9 @@ const port = threadPortOf<ToShard, FromShard>(parentPort)
 
 async function run(thread: ShardThread): Promise<void> {
   const collections = new GcPauseMonitor((pauseMs) => thread.collected(pauseMs))
-  const mayBorrow = settings.config.kafkaPort >= 0 && settings.config.maxSocketsPerShard > 0
-  const sockets = mayBorrow ? new (await import('./sockets/socket-loop.js')).SocketLoop(thread, port.say) : undefined
+  const { config } = settings
+  const loaded = hasShardSockets(config) ? await import('./sockets/socket-loop.js') : undefined
+  const sockets = loaded && new loaded.SocketLoop(thread, port.say, config.tlsCertificateFile !== '')
   for (;;) {
     if (thread.hasSockets && (await sockets!.run())) return
     const sleepMs = thread.step()

@@ -231,6 +231,8 @@ export class ShardThread {
         // Many sockets may arrive at once, and each stays unread until its message is handled.
         running.nextControlMs = 0
         return this.sockets!.borrow(message.frontEnd, message.loan, running.needsImage ? -1 : running.image.version)
+      case 'produceSocket':
+        return this.sockets!.adopt(message.id, message.start)
       case 'image':
         this.sockets?.giveBackAll()
         running.image = MetadataImage.parse(new Uint8Array(message.image))

@@ -4,7 +4,7 @@
  * Keys are camelCase with the unit at the end. Generates validation, docs/reference/configuration.md and `--help`.
  */
 import {
-  borrowedInFlightBytes, defaultMaxDecompressedBytes, peerRingBytes, socketRingBytes,
+  borrowedInFlightBytes, defaultMaxDecompressedBytes, ownRingBytes, peerRingBytes,
 } from './buffer-sizes.js'
 import { fixedLimits } from './fixed-limits.js'
 import { peerLimits } from './peer-limits.js'
@@ -89,8 +89,7 @@ export const brokerConfigTable = {
     'The WebSocket server: uws (uWebSockets.js), ws, or auto. auto chooses ws with TLS, with tokens, beyond '
     + 'loopback, and where the binary of uws does not fit; docs/operating/security.md explains why.'),
   socketThreads: integerRow(0, 0, 64, 'count',
-    'Threads that take TCP, TLS and framing off the main thread, for WebSocket and HTTP. They run ws, and need Linux. '
-    + 'With 0 the main thread does that work; docs/operating/scale.md says when to raise it.'),
+    'Starts no threads, because shards read busy producers. Above 0, frontEnd: auto chooses ws.'),
   allowInsecure: booleanRow(false,
     'Listen to other machines without TLS or without tokens. Anybody who reaches the port can then read or write.'),
   tlsCertificateFile: stringRow('',
@@ -191,10 +190,10 @@ export const brokerConfigTable = {
     'Memory for unfinished requests and unread responses of all Kafka clients. Above it, the broker closes the '
     + 'connections that have held the most for the longest.'),
   produceLane: booleanRow(true,
-    'Serve the usual requests of Kafka producers on a shorter path, with the same checks and the same answers.'),
+    'Serve the usual requests of producers on a shorter path, with the same checks and the same answers.'),
   maxSocketsPerShard: integerRow(32, 0, 1024, 'count',
-    'The most connections of busy Kafka producers that each shard reads itself. Each takes a second file descriptor. '
-    + 'With 0, all stay on the Kafka thread.'),
+    'The most sockets of busy producers that each shard reads itself, for each protocol. Each takes a file '
+    + 'descriptor. With 0, shards read none.'),
   maxFetches: integerRow(100_000, 1, 10_000_000, 'count',
     'Unanswered fetches of all connections together, about 1 KiB of memory each. One principal gets half.',
     whileRunning),
@@ -329,19 +328,22 @@ export function memoryBoundBytes(config: BrokerConfig, shardCount: number, conne
   const reader = readRequestRingBytes + readReplyRingBytes(config.requestRingBytes)
   const sockets =
     connectionCount * (config.maxSendBufferBytes + 4 * config.maxFrameBytes) + unauthenticatedConnectionBytes(config)
-  const socketRings = config.socketThreads * 2 * (socketRingBytes + config.maxFrameBytes)
   // One batch that is being unpacked, and one that garbage collection has not freed yet.
   const unpacked = 2 * defaultMaxDecompressedBytes
   const kafka = config.kafkaPort < 0 ? 0
     : rings - peerRings * shardCount + reader + kafkaWaitingBytes(config) + unpacked + 2 * config.maxKafkaBufferBytes
   return journals + rings + reader + config.maxInFlightBytes + unpacked + sockets + linkBytes(config) + kafka
-    + socketRings + borrowedBytes(config, shardCount)
+    + borrowedBytes(config, shardCount)
 }
 
-/** Each shard has batches that wait, reused buffers, and rings to every shard that hold two of the lane's requests. */
+/**
+ * Each shard has batches that wait, reused buffers, rings that hold two of the lane's requests, and for each produce
+ * socket an unfinished request and a waiting one.
+ */
 function borrowedBytes({ kafkaPort, maxSocketsPerShard }: BrokerConfig, shardCount: number): number {
-  if (kafkaPort < 0 || maxSocketsPerShard === 0) return 0
-  return shardCount * (2 * borrowedInFlightBytes + shardCount * 2.25 * MiB)
+  if (maxSocketsPerShard === 0) return 0
+  const rings = ownRingBytes + (kafkaPort < 0 ? 1 : shardCount) * 2.25 * MiB
+  return shardCount * (2 * borrowedInFlightBytes + rings + maxSocketsPerShard * 3 * MiB)
 }
 
 /** The Kafka listener stops reading at maxInFlightBytes. This leaves room for what it has read by then. */

@@ -9,8 +9,8 @@ export const defaultMaxDecompressedBytes = 64 * 1024 * 1024
 /** The size of each ring between a shard and the peer worker. */
 export const peerRingBytes = 16 << 20
 
-/** The size of each ring between main and a socket thread. The ring to main can also take one frame of any size. */
-export const socketRingBytes = 2 << 20
+/** The size of the ring from the sockets on a shard's thread to that shard. */
+export const ownRingBytes = 4 << 20
 
-/** With this much unanswered, a shard returns the sockets that send more. The Kafka listener then slows them down. */
+/** With this much unanswered, a shard returns Kafka's sockets, and takes one batch at a time from the others. */
 export const borrowedInFlightBytes = 16 << 20

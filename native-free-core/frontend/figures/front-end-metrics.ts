@@ -28,8 +28,7 @@ export class FrontEndMetrics {
   private readonly at
 
   /** `owner` selects the memory's layout. A front end in its own thread is a `frontEnd`. */
-  constructor(memory: SharedArrayBuffer, owner: 'main' | 'frontEnd') {
-    const writer = new MetricsWriter(memory, owner)
+  constructor(memory: SharedArrayBuffer, owner: 'main' | 'frontEnd', writer = new MetricsWriter(memory, owner)) {
     this.writer = writer
     this.durationAt = requestKinds.map((_, label) => writer.index('streambus_request_duration_seconds', label))
     this.errorsAt = requestKinds.map((_, label) => writer.index('streambus_request_errors_total', label))
@@ -41,6 +40,7 @@ export class FrontEndMetrics {
       authenticationFailures: writer.index('streambus_authentication_failures_total'),
       receivedFrames: writer.index('streambus_received_frames_total'),
       receivedBytes: writer.index('streambus_received_bytes_total'),
+      socketBatches: writer.index('streambus_produce_socket_batches_total'),
       sentFrames: writer.index('streambus_sent_frames_total'),
       sentBytes: writer.index('streambus_sent_bytes_total'),
       malformed: writer.index('streambus_malformed_frames_total'),
@@ -85,6 +85,12 @@ export class FrontEndMetrics {
   received(sizeBytes: number): void {
     this.writer.add(this.at.receivedFrames, 1)
     this.writer.add(this.at.receivedBytes, sizeBytes)
+  }
+
+  /** Each message counts as a frame. */
+  tookFromProduceSocket(sizeBytes: number): void {
+    this.received(sizeBytes)
+    this.writer.add(this.at.socketBatches, 1)
   }
 
   sent(sizeBytes: number): void {

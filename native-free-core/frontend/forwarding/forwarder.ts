@@ -36,6 +36,8 @@ export interface Forwarder extends ProduceTarget, KeyTarget {
   /** `frame` is a request from shard-frames.ts. */
   ask(type: number, partitionId: number, frame: Uint8Array, sender: Sender): Promise<ShardQueryResult>
   coordinate(request: GroupRequest): Promise<Uint8Array>
+  /** Whether this broker leads the partition. */
+  leads(partitionId: number): boolean
   /** Returns why the partition's leader can't be reached right now. */
   obstacleOf(partitionId: number): string | undefined
   stop(): void

@@ -140,6 +140,10 @@ export class Forwarding implements Forwarder {
     )
   }
 
+  leads(partitionId: number): boolean {
+    return this.routes.brokerFor(partitionId, 'leader') === this.routes.self
+  }
+
   obstacleOf(partitionId: number): string | undefined {
     const image = this.services.context.cluster.image()
     const partition = image.partitionById(partitionId)?.partition

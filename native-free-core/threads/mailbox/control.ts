@@ -8,7 +8,7 @@ import type { BrokerConfig } from '#core/base/config/broker-config.js'
 import type { Uuid } from '#core/base/bytes/uuid.js'
 import type { ShardReport } from '#core/cluster/reports/shard-report.js'
 import type { ArchiveQuestion, FromArchive } from './archive-messages.js'
-import type { LoanEnd, ToBorrower } from './socket-loans.js'
+import type { LoanEnd, ProduceSocketEnd, ToBorrower } from './socket-loans.js'
 import type { FromCompaction, ToCompaction } from './compaction-messages.js'
 import type { PeerRings } from './peer-frames.js'
 
@@ -141,6 +141,7 @@ export type FromShard =
   | ToCompaction
   | ArchiveQuestion
   | LoanEnd
+  | ProduceSocketEnd
   | { readonly kind: 'pong'; readonly token: number }
   /** Everything is settled and synced; the thread ends. */
   | { readonly kind: 'stopped' }

@@ -1,7 +1,14 @@
 /**
- * How the Kafka worker lends a busy producer's socket to a shard, and gets it back. Main passes the messages on.
+ * How a shard gets a busy producer's socket. The Kafka worker lends one through main, and gets it back. Main gives a
+ * produce socket away for good.
  * Runs on: Kafka worker, shards, main. Touches: the memory of one loan.
  */
+import type { BrokerConfig } from '#core/base/config/broker-config.js'
+import type { produceSocketExitLabels } from '../metrics/metric-table.js'
+
+export function hasShardSockets({ produceLane, maxSocketsPerShard }: BrokerConfig): boolean {
+  return produceLane && maxSocketsPerShard > 0
+}
 
 /** The lane takes no larger request. Kafka's clients stay below it by default. */
 export const maxLaneRequestBytes = 1 << 20
@@ -40,14 +47,34 @@ export interface SocketLoan {
   readonly board: SharedArrayBuffer
 }
 
+/** `limits.requestBytes` counts the batch alone. Main recalls the socket through the board when a term ends. */
+export interface ProduceSocketTerms extends Pick<SocketLoan, 'payer' | 'limits' | 'board'> {
+  readonly secret: string
+  readonly partitionIds: ReadonlySet<number>
+}
+
+export interface ProduceSocketStart extends ProduceSocketTerms, Pick<SocketLoan, 'descriptor' | 'received'> {
+  /** The options of a TLS server, if the listener has TLS. */
+  readonly tls: object | undefined
+}
+
+export type ProduceSocketExit = (typeof produceSocketExitLabels)[number]
+
+export interface ProduceSocketEnd {
+  readonly kind: 'produceSocketEnded'
+  readonly id: number
+  readonly exit: ProduceSocketExit
+}
+
 export type ToBorrower =
-  /** The shard's own rings to every shard, and the memory for what it counts. It precedes the first loan. */
+  /** The rings to each shard that its sockets may write to, and the memory for its counters. It comes first. */
   | {
       readonly kind: 'socketRings'
-      readonly rings: readonly Readonly<Record<'requests' | 'replies' | 'doorbell', SharedArrayBuffer>>[]
+      readonly rings: readonly (Readonly<Record<'requests' | 'replies' | 'doorbell', SharedArrayBuffer>> | undefined)[]
       readonly metrics: SharedArrayBuffer
     }
   | { readonly kind: 'lend'; readonly frontEnd: number; readonly loan: SocketLoan }
+  | { readonly kind: 'produceSocket'; readonly id: number; readonly start: ProduceSocketStart }
 
 export interface LoanEnd<Rest = unknown> {
   readonly kind: 'loanEnded'
@@ -60,6 +87,7 @@ export interface LoanEnd<Rest = unknown> {
 export const LoanState = { open: 0, recalled: 1, closed: 2 } as const
 const counters = ['receivedBytes', 'sentBytes', 'writtenRecords', 'timeUs'] as const
 export type LoanUsage = Record<(typeof counters)[number], number>
+type ByteCounts = Pick<LoanUsage, 'receivedBytes' | 'sentBytes'>
 const stateIndex = 0
 const heldIndex = 1
 const producingIndex = 2
@@ -104,8 +132,19 @@ export class LoanBoard {
     }
   }
 
-  /** Returns what was reported since the last call. */
-  take(name: keyof LoanUsage): number {
+  /** Adds what was reported since the last call to a connection's figures and its user's. Returns the bytes. */
+  moveUsage(traffic: ByteCounts & { writtenRecords: number }, meter: ByteCounts & { timeMs: number }): ByteCounts {
+    const [receivedBytes, sentBytes] = [this.take('receivedBytes'), this.take('sentBytes')]
+    for (const counts of [traffic, meter]) {
+      counts.receivedBytes += receivedBytes
+      counts.sentBytes += sentBytes
+    }
+    traffic.writtenRecords += this.take('writtenRecords')
+    meter.timeMs += this.take('timeUs') / 1000
+    return { receivedBytes, sentBytes }
+  }
+
+  private take(name: keyof LoanUsage): number {
     return Number(Atomics.exchange(this.counts, counters.indexOf(name), 0n))
   }
 }

@@ -53,6 +53,9 @@ export const kafkaRequestLabels = ['Produce', 'Fetch', 'Metadata', 'OffsetCommit
 export const kafkaCloseLabels = ['protocol', 'memory', 'timeout', 'access', 'error'] as const
 export const laneThreadLabels = ['listener', 'shard'] as const
 export const laneExitLabels = ['admission', 'transaction', 'acks', 'size', 'clientId', 'format'] as const
+export const produceSocketExitLabels = [
+  'batch', 'refused', 'admission', 'quota', 'watched', 'limit', 'unopened', 'changed', 'idle', 'closed',
+] as const
 export const stepLabels = ['frame', 'request', 'kafka', 'fanOut', 'records', 'filter', 'keys', 'other'] as const
 export const syncTaskLabels = ['file', 'folder', 'publish', 'fill'] as const
 export const quantileLabels = ['0.5', '0.99', '1'] as const
@@ -114,9 +117,15 @@ export const metricTable = {
   streambus_request_duration_seconds: row('histogram', 'seconds', frontEnds,
     'Time from a request\'s arrival to its answer, including the time that a fetch waits for records.',
     { labels: ['kind'], labelValues: requestKinds, buckets: coarse }),
-  streambus_produce_stage_seconds: row('histogram', 'seconds', ['main', 'shard'],
+  streambus_produce_sockets: row('gauge', 'count', ['main'], 'Sockets of busy StreamBus producers that shards read.'),
+  streambus_produce_socket_batches_total: row('counter', 'count', frontEnds,
+    'Record batches that came through produce sockets, and so cost the main thread nothing.'),
+  streambus_produce_socket_exits_total: row('counter', 'count', ['main'],
+    'How often a busy producer lost its produce socket or got none, by reason.',
+    { labels: ['reason'], labelValues: produceSocketExitLabels }),
+  streambus_produce_stage_seconds: row('histogram', 'seconds', [...frontEnds, 'shard'],
     'Time that a produce request spends in each stage. receive: from the frame to the ring. ring: until the shard '
-    + 'takes it. gather: until its commit is written. commit: the synced write. reply: until the main thread takes '
+    + 'takes it. gather: until its commit is written. commit: the synced write. reply: until the front end takes '
     + 'the answer. send: until the socket takes it. total: all of them. At most one request per millisecond is '
     + 'measured. In a cluster, total also includes the wait for other brokers.',
     { labels: ['stage', 'thread'], labelValues: stageLabels, buckets: stages }),

@@ -2690,6 +2690,35 @@ export function readThrottledPush(reader: ByteReader): ThrottledPush {
   }
 }
 
+/** Offers a busy producer a second socket, which one shard reads. You may ignore it. */
+export interface ProduceSocketPush {
+  /** Marks the new connection. It works once, for 5 seconds. */
+  readonly tag: string
+  /** Proves that the new connection is yours. */
+  readonly secret: string
+  /** The partitions whose batches it carries. */
+  readonly partitionIds: readonly number[]
+  /** The largest batch that it carries. */
+  readonly maxBatchBytes: number
+}
+
+export function writeProduceSocketPush(writer: ByteWriter, value: ProduceSocketPush): void {
+  writer.string(value.tag)
+  writer.string(value.secret)
+  writer.count(value.partitionIds.length)
+  for (const item of value.partitionIds) writer.u32(item)
+  writer.u32(value.maxBatchBytes)
+}
+
+export function readProduceSocketPush(reader: ByteReader): ProduceSocketPush {
+  return {
+    tag: reader.string(),
+    secret: reader.string(),
+    partitionIds: readArray(reader, () => reader.u32()),
+    maxBatchBytes: reader.u32(),
+  }
+}
+
 /** Returns who you are, what you may do, and which features the broker has. */
 export type DescribeSessionRequest = Readonly<Record<never, never>>
 
@@ -4040,6 +4069,7 @@ export const Api = {
   GroupLags: 34,
   GroupChanged: 32,
   Throttled: 180,
+  ProduceSocket: 181,
   DescribeSession: 40,
   ListTopics: 41,
   GetHistory: 42,
@@ -4118,6 +4148,7 @@ export const codecs = {
   GroupLags: { request: { write: writeGroupLagsRequest, read: readGroupLagsRequest }, response: { write: writeGroupLagsResponse, read: readGroupLagsResponse } },
   GroupChanged: { request: { write: writeGroupChangedPush, read: readGroupChangedPush }, response: undefined },
   Throttled: { request: { write: writeThrottledPush, read: readThrottledPush }, response: undefined },
+  ProduceSocket: { request: { write: writeProduceSocketPush, read: readProduceSocketPush }, response: undefined },
   DescribeSession: { request: { write: writeDescribeSessionRequest, read: readDescribeSessionRequest }, response: { write: writeDescribeSessionResponse, read: readDescribeSessionResponse } },
   ListTopics: { request: { write: writeListTopicsRequest, read: readListTopicsRequest }, response: { write: writeListTopicsResponse, read: readListTopicsResponse } },
   GetHistory: { request: { write: writeGetHistoryRequest, read: readGetHistoryRequest }, response: { write: writeGetHistoryResponse, read: readGetHistoryResponse } },

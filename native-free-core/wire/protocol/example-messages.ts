@@ -270,6 +270,10 @@ export const exampleMessages: Examples = {
     request: { quota: 'producer_byte_rate', message: 'this client is above its quota' },
     response: undefined,
   },
+  ProduceSocket: {
+    request: { tag: 'streambus-0f1e', secret: '2d3c', partitionIds: [4, 6], maxBatchBytes: 1_048_576 },
+    response: undefined,
+  },
   GroupChanged: { request: { group: 'shop', memberId: member.memberId }, response: undefined },
   DescribeSession: {
     request: {},

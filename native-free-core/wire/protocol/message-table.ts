@@ -853,6 +853,17 @@ export const messageRows: Readonly<Record<string, MessageRow>> = {
     ],
     errors: [],
   },
+  ProduceSocket: {
+    api: 181, kind: 'push', since: 5, operation: 'none', resource: 'none',
+    about: 'Offers a busy producer a second socket, which one shard reads. You may ignore it.',
+    fields: [
+      field('tag', 'string', 'Marks the new connection. It works once, for 5 seconds.'),
+      field('secret', 'string', 'Proves that the new connection is yours.'),
+      field('partitionIds', 'u32[]', 'The partitions whose batches it carries.'),
+      field('maxBatchBytes', 'u32', 'The largest batch that it carries.'),
+    ],
+    errors: [],
+  },
   DescribeSession: {
     api: 40, kind: 'request', since: 2, operation: 'none', resource: 'none',
     about: 'Returns who you are, what you may do, and which features the broker has.',

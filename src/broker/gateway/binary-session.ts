@@ -156,6 +156,8 @@ export class BinarySession extends Session {
     const batch = produce.read(frame, view, body, end, correlationId, startedMs)
     const error = produce.append(this.services, this, batch)
     if (error !== undefined && batch.acks !== 0) this.answerError(produceApi, correlationId, error, startedMs)
+    // No client of an earlier protocol version opens a produce socket.
+    if (error === undefined && this.readsReasons) this.context.produceSockets?.count(this, batch)
   }
 
   protected answerProduce(outcome: ProduceOutcome): void {
@@ -428,6 +430,12 @@ export class BinarySession extends Session {
     codecs.writeThrottledPush(this.out.begin(codecs.Api.Throttled, 0, 0), push)
     this.out.end()
     this.context.router.flushLater(this)
+  }
+
+  offerSocket(push: codecs.ProduceSocketPush): void {
+    codecs.writeProduceSocketPush(this.out.begin(codecs.Api.ProduceSocket, 0, 0), push)
+    this.out.end()
+    this.flush()
   }
 
   groupChanged(group: string, memberId: string): void {

@@ -39,11 +39,11 @@ export function uwsRefusal(): StreamBusError {
 }
 
 /** Throws UNSUITABLE_RUNTIME. */
-export function checkFrontEnd({ frontEnd, tlsClientCaFile, socketThreads }: BrokerConfig): void {
-  if (frontEnd !== 'uws') return
-  if (tlsClientCaFile !== '') throw uwsRefusal()
-  if (socketThreads === 0) return
-  throw new StreamBusError('UNSUITABLE_RUNTIME', `frontEnd is uws, but socketThreads is ${socketThreads}`, {
-    remedy: 'Socket threads run ws. Set frontEnd: auto or ws; or set socketThreads: 0.',
-  })
+export function checkFrontEnd({ frontEnd, tlsClientCaFile }: BrokerConfig): void {
+  if (frontEnd === 'uws' && tlsClientCaFile !== '') throw uwsRefusal()
+}
+
+/** `socketThreads` asks for sockets off the main thread, which only `ws` can give away. */
+export function wantedFrontEnd({ frontEnd, socketThreads }: BrokerConfig): 'auto' | 'uws' | 'ws' {
+  return frontEnd === 'auto' && socketThreads > 0 ? 'ws' : (frontEnd as 'auto' | 'uws' | 'ws')
 }

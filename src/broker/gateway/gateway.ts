@@ -8,6 +8,7 @@ import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import type { BrokerConfig } from '#core/base/config/broker-config.js'
 import type { KeyTarget } from '#core/frontend/keys/key-index.js'
 import type { ShardChannel } from '#core/threads/mailbox/control.js'
+import { hasShardSockets } from '#core/threads/mailbox/socket-loans.js'
 import type { ThreadMetrics } from '#core/threads/metrics/prometheus.js'
 import { sharedClockOffsetMs } from '#core/threads/metrics/shared-clock.js'
 import { createMetricsMemory, MetricsReader } from '#core/threads/metrics/shared-metrics.js'
@@ -19,10 +20,10 @@ import { type AuditEntry, type AuditSink, AuditTrail } from '#core/frontend/auth
 import { tunnelSubprotocol } from '#core/wire/protocol/tunnel-frame.js'
 import { BinarySession } from './binary-session.js'
 import type { ConsoleFiles } from './console-page.js'
-import { type ChosenTransport, chooseTransport, preloadTransport } from './choose-transport.js'
+import { chooseTransport, preloadTransport } from './choose-transport.js'
 import type { ClusterAccess } from '#core/frontend/cluster-access.js'
 import { eventLoop } from './event-loop.js'
-import { checkFrontEnd, exposureOf } from './front-end-rule.js'
+import { exposureOf, wantedFrontEnd } from './front-end-rule.js'
 import { binarySubprotocol, OriginPolicy, jsonSubprotocol, type Subprotocol, type Verdict } from './origin-policy.js'
 import type { GatewayContext } from './gateway-context.js'
 import { type FilterListener, type FilterPort, Filters } from '#core/frontend/reads/filters.js'
@@ -38,6 +39,7 @@ import { LazyOidc } from '#core/frontend/oidc/lazy-oidc.js'
 import { MainGauges } from './main-gauges.js'
 import { RequestTurns } from '#core/frontend/fair/request-turns.js'
 import { Backlog } from '#core/frontend/http/backlog.js'
+import { type PassSocket, ProduceSockets } from './produce-sockets/produce-sockets.js'
 import { Observer } from './observer.js'
 import { FrontEndServices } from '#core/frontend/front-end-services.js'
 import type { Principal } from '#core/frontend/auth/principal.js'
@@ -80,8 +82,10 @@ export interface GatewayOptions {
   readonly startReader: () => ReadRings
   /** Starts the thread that runs filters, when there is one. */
   readonly startFilters: (listener: FilterListener, router: Router) => FilterPort
-  /** Starts the socket threads, and the schemas worker. */
+  /** Starts the schemas worker. */
   readonly startWorker: StartWorker
+  /** If absent, no client gets a produce socket. */
+  readonly passSocket?: PassSocket
   readonly localKeys?: KeyTarget
   readonly tracer?: StoreTracer | undefined
   /** In a cluster, called before the first request. */
@@ -112,8 +116,6 @@ export interface GatewayLog extends AuditSink {
   info(message: string): void
   warn(message: string): void
 }
-
-type ChooseThreads = (options: TransportOptions) => ChosenTransport | undefined
 
 const sessionClasses = {
   [binarySubprotocol]: BinarySession,
@@ -166,18 +168,18 @@ export class Gateway {
 
   /** Loads what the listener needs, ahead of time. */
   static preload(config: BrokerConfig): void {
-    if (config.socketThreads === 0) preloadTransport(config.frontEnd, exposureOf(config))
+    preloadTransport(wantedFrontEnd(config), exposureOf(config))
   }
 
   /** Opens the listener. Throws ADDRESS_IN_USE, UNSUITABLE_RUNTIME. */
   static async open(options: GatewayOptions): Promise<Gateway> {
-    const gateway = new Gateway(options, options.config.socketThreads > 0 ? await loadThreads(options) : undefined)
+    const gateway = new Gateway(options)
     await gateway.listen()
     gateway.rowsChanged()
     return gateway
   }
 
-  private constructor(options: GatewayOptions, chooseThreads: ChooseThreads | undefined) {
+  private constructor(options: GatewayOptions) {
     setNativeCopy(Buffer.prototype)
     const { config } = options
     const { nowMs } = eventLoop
@@ -360,6 +362,7 @@ export class Gateway {
         const what = `${most} connections have not authenticated yet, most of them from this address`
         this.connections.refused('connections', address, what)
       },
+      holdsBack: (socket, serve) => this.context.produceSockets?.arrivals.holdsBack(socket, serve) ?? false,
       upgrade: (request) => this.accept(request),
       http: (exchange) => (isApiPath(exchange.path) ? this.api.serve(exchange) : serveEndpoint(exchange, sources)),
     }
@@ -367,16 +370,20 @@ export class Gateway {
     if (hasGrpc) this.grpcOptions = { api: apiOptions, sockets: transportOptions, tls: options.tls, turns, isServing }
     const chosen =
       options.makeTransport === undefined
-        ? (chooseThreads?.(transportOptions) ??
-          chooseTransport(config.frontEnd as 'auto' | 'uws' | 'ws', transportOptions, {
+        ? chooseTransport(wantedFrontEnd(config), transportOptions, {
             host: config.host,
             hasTls: options.tls !== undefined,
             hasTokens: options.tokens !== undefined,
-          }))
+          })
         : { transport: options.makeTransport(transportOptions), reason: 'it was given' }
     this.transport = chosen.transport
     this.frontEnd = chosen.transport.kind
     this.frontEndReason = chosen.reason
+    // uWebSockets.js can't give a socket away.
+    if (options.passSocket === undefined || this.frontEnd !== 'ws' || !hasShardSockets(config)) return
+    const spareDescriptors = (): number => maxSockets / 2 - this.connectionCount
+    this.context.produceSockets = new ProduceSockets(this.services, options.passSocket, spareDescriptors)
+    this.context.produceSockets.tls = options.tls
   }
 
   get connectionCount(): number {
@@ -417,6 +424,7 @@ export class Gateway {
     this.originPolicy.reconfigure()
     this.oidc.tick()
     this.router.reconfigure()
+    this.context.produceSockets?.checkAll()
   }
 
   private async listen(): Promise<void> {
@@ -463,6 +471,7 @@ export class Gateway {
    */
   beginStop(): void {
     this.isStopping = true
+    this.context.produceSockets?.checkAll()
     this.transport.stopListening()
     this.grpc?.stopListening()
   }
@@ -477,6 +486,7 @@ export class Gateway {
     this.grpc?.api?.close()
     await pause(gonePollMs)
     clearInterval(this.sweep)
+    this.context.produceSockets?.close()
     this.grpc?.close()
     await this.transport.close()
     this.audit.stop()
@@ -532,6 +542,7 @@ export class Gateway {
     this.connections.delete(session)
     this.observer.attachments.closed(session)
     this.context.leaderPushes?.delete(session)
+    this.context.produceSockets?.check(session)
     this.router.delete(session)
     this.metrics.closed(session.isJson)
   }
@@ -549,6 +560,7 @@ export class Gateway {
 
   /** Call it whenever the metadata has changed. */
   rowsChanged(): void {
+    this.context.produceSockets?.checkAll()
     if (hasRegistry(this.context.cluster.image())) this.filters.expectSchemas()
     if (!this.authenticator.takeChange()) return
     if (this.authenticator.refusesAll) this.context.warn(loginsOffText)
@@ -571,6 +583,7 @@ export class Gateway {
     await this.transport.replaceTls(material)
     this.grpcOptions &&= { ...this.grpcOptions, tls: material }
     this.grpc?.replaceTls(material)
+    if (this.context.produceSockets) this.context.produceSockets.tls = material
     this.health.tlsExpiresAtMs = material.expiresAtMs
     this.originPolicy.answerTo(material.names)
   }
@@ -584,14 +597,6 @@ export class Gateway {
 async function loadRows(services: FrontEndServices) {
   const { RowService } = await import('#core/frontend/access/row-service.js')
   return new RowService(services, (await import('../security/user-secrets.js')).userSecrets)
-}
-
-/** A broker without socket threads doesn't load their code. */
-async function loadThreads({ config, startWorker, log }: GatewayOptions): Promise<ChooseThreads> {
-  checkFrontEnd(config)
-  const { chooseSocketThreads } = await import('./socket-threads/threaded-transport.js')
-  const warn = (message: string): void => log.warn(message)
-  return (options) => chooseSocketThreads(options, { count: config.socketThreads, startWorker, warn })
 }
 
 /** Sockets and files share the limit on descriptors, so segments can't use those that connections take. */

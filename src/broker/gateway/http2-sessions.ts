@@ -1,6 +1,6 @@
 /**
  * HTTP/2 for TLS clients that ask for it. Browsers open a connection of HTTP/1.1 for each WebSocket.
- * Runs on: main, or socket threads. Touches: sockets.
+ * Runs on: main. Touches: sockets.
  * A client that resets streams faster than about 33 a second, after the first 1,000, is stopped by Node.js itself.
  */
 import type { createServer, Http2Server, Http2ServerRequest, Http2ServerResponse, Http2Session } from 'node:http2'

@@ -1,6 +1,6 @@
 /**
  * A socket of node:http or node:http2 that carries requests.
- * Runs on: main, or socket threads. Touches: the socket.
+ * Runs on: main. Touches: the socket.
  */
 import type { ServerResponse } from 'node:http'
 import type { Http2Session } from 'node:http2'
@@ -31,20 +31,12 @@ export class NodeConnection implements HttpConnection {
     this.certificateName = typeof name === 'string' && name !== '' ? name : undefined
   }
 
-  trust(onClose: () => void): void {
-    this.whenGone(onClose)
-    this.markTrusted()
-  }
-
   /** Calls `onClose` when the socket closes or becomes a WebSocket, and again when that WebSocket closes. */
-  whenGone(onClose: () => void): void {
+  trust(onClose: () => void): void {
     if (this.socket.destroyed) return onClose()
     this.onClose = onClose
     this.socket.on('close', onClose)
-  }
-
-  markTrusted(): void {
-    if (!this.socket.destroyed) this.onTrust(this.socket)
+    this.onTrust(this.socket)
   }
 
   /** Call it when the connection becomes a WebSocket, which is counted separately. */

@@ -1,6 +1,6 @@
 /**
  * A request and its answer on node:http or node:http2.
- * Runs on: main, or socket threads. Touches: its socket or HTTP/2 stream.
+ * Runs on: main. Touches: its socket or HTTP/2 stream.
  */
 import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from 'node:http'
 import type { Http2ServerRequest, Http2ServerResponse } from 'node:http2'

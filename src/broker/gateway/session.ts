@@ -276,6 +276,7 @@ export abstract class Session implements SocketHandler, Caller, Flushable, SeenC
     this.principal = principal
     this.account = this.services.accounts.of(principal, this.remoteAddress, this)
     if (wasAuthenticated) {
+      this.context.produceSockets?.check(this)
       endForbiddenFetches(this.services, this, this.fetches)
       return endForbidden(this.services, this)
     }
@@ -296,6 +297,7 @@ export abstract class Session implements SocketHandler, Caller, Flushable, SeenC
   /** Rejects the connection after a delay: `answer` responds to the failed request, and then the connection closes. */
   protected reject(error: StreamBusError, answer: () => void): void {
     this.isRejected = true
+    this.context.produceSockets?.check(this)
     const delayMs = this.context.failures.add(this.remoteAddress, reasonOf(error), performance.now(), error)
     this.rejection = setTimeout(() => {
       answer()

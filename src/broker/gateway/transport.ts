@@ -1,11 +1,10 @@
 /**
- * The interface between the gateway and a WebSocket and HTTP server. uws-transport, ws-transport and
- * threaded-transport implement it.
- * Runs on: main and socket threads. Touches: nothing.
+ * The interface between the gateway and a WebSocket and HTTP server. uws-transport and ws-transport implement it.
+ * Runs on: main. Touches: nothing.
  */
 
 import { STATUS_CODES } from 'node:http'
-import { isIPv6 } from 'node:net'
+import { isIPv6, type Socket as NetSocket } from 'node:net'
 import type { Content } from '#core/frontend/http/call.js'
 import type { Exchange } from '#core/frontend/http/exchange.js'
 
@@ -134,6 +133,11 @@ export interface TransportOptions {
   tlsFailed(remoteAddress: string, reason: string): void
   /** Called when a socket is closed because there were more than `maxUntrustedSockets`. */
   crowdedOut(remoteAddress: string, maxUntrustedSockets: number): void
+  /**
+   * Returns true if the new connection may be a produce socket. `serve` is then called later, unless it is one. Only
+   * `ws` asks.
+   */
+  holdsBack?(socket: NetSocket, serve: () => void): boolean
   upgrade(request: UpgradeRequest): Acceptance
   /** Called for every request that isn't an upgrade. */
   http(exchange: Exchange): void

@@ -1,7 +1,7 @@
 /**
  * Reads the WebSocket frames that carry records: masked, binary and unfragmented. They are unmasked where they are.
  * All other frames go to the package ws unchanged, so it still decides what breaks the protocol.
- * Runs on: main, or socket threads. Touches: the chunks that it is given.
+ * Runs on: main. Touches: the chunks that it is given.
  */
 import { ReceivedBytes } from '#core/frontend/connections/received-bytes.js'
 

@@ -1,6 +1,6 @@
 /**
- * WebSocket and HTTP by node:http and the package ws, on connections from its own port or from another thread.
- * Runs on: main, or socket threads. Touches: sockets.
+ * WebSocket and HTTP by node:http and the package ws.
+ * Runs on: main. Touches: sockets.
  */
 import {
   createServer,
@@ -11,7 +11,7 @@ import {
   type ServerResponse,
 } from 'node:http'
 import { createServer as createTlsServer, type Server as TlsServer } from 'node:https'
-import { Socket as NetSocket } from 'node:net'
+import type { Socket as NetSocket } from 'node:net'
 import { createRequire } from 'node:module'
 import type { SecureContextOptions, TLSSocket } from 'node:tls'
 import type { WebSocket, WebSocketServer } from 'ws'
@@ -29,14 +29,6 @@ import {
   type UpgradeRequest,
 } from './transport.js'
 import { WsSocket } from './ws-socket.js'
-
-export type WsSettings = Pick<TransportOptions, 'maxPayloadBytes' | 'maxUnprovenBytes' | 'tls'>
-
-export interface WsEvents extends Pick<TransportOptions, 'tlsFailed'> {
-  /** `complete` may be called later. It opens the WebSocket before it returns, unless the handshake fails. */
-  upgrade(request: UpgradeRequest, complete: (acceptance: Acceptance) => void, raw: NetSocket): void
-  http(exchange: NodeExchange): void
-}
 
 interface WsModule {
   readonly WebSocketServer: typeof WebSocketServer
@@ -75,8 +67,7 @@ const closeTimeoutMs = 5000
 
 export class WsServer {
   readonly listener: Server | TlsServer
-  private readonly settings: WsSettings
-  private readonly events: WsEvents
+  private readonly options: TransportOptions
   private readonly webSockets: WebSocketServer
   /**
    * The function that marks each socket as trusted. It is keyed by address and port, because TLS wraps the socket in
@@ -88,9 +79,8 @@ export class WsServer {
   private readonly onTrust = (socket: NetSocket): void => this.trust(keyOf(socket))
   private http2: Http2Sessions | undefined
 
-  constructor(settings: WsSettings, events: WsEvents) {
-    this.settings = settings
-    this.events = events
+  constructor(options: TransportOptions) {
+    this.options = options
     this.listener = this.createServer((request, response) => this.http(request, response))
     // Load ws only here: with the other front end it would only cost memory and time.
     const ws = createRequire(import.meta.url)('ws') as WsModule
@@ -98,23 +88,11 @@ export class WsServer {
       noServer: true,
       perMessageDeflate: false,
       closeTimeout: closeTimeoutMs,
-      maxPayload: settings.maxPayloadBytes,
+      maxPayload: options.maxPayloadBytes,
       handleProtocols: (_offered: Set<string>, request: IncomingMessage) => this.chosen.get(request) ?? false,
     }
     this.webSockets = new ws.WebSocketServer(webSocketOptions)
     this.listener.on('upgrade', (request, socket, head) => this.upgrade(request, socket as NetSocket, head))
-  }
-
-  /** Call it in place of listening. Node.js enforces the timeouts of HTTP only after this event. */
-  startWithoutPort(): void {
-    this.listener.emit('listening')
-  }
-
-  /** Serves a connection that another thread has accepted, with the options that the listener would give it. */
-  adopt(descriptor: number): NetSocket {
-    const socket = new NetSocket({ fd: descriptor, allowHalfOpen: this.settings.tls === undefined }).setNoDelay()
-    this.listener.emit('connection', socket)
-    return socket
   }
 
   /** Call it for each new connection. `onSettled` is called, perhaps twice, when it has authenticated or closed. */
@@ -135,7 +113,7 @@ export class WsServer {
   }
 
   private createServer(onRequest: (request: IncomingMessage, response: ServerResponse) => void): Server | TlsServer {
-    const { tls } = this.settings
+    const { tls } = this.options
     if (tls === undefined) return createServer(serverOptions, onRequest)
     const server = createTlsServer(
       {
@@ -150,7 +128,7 @@ export class WsServer {
     server.on('tlsClientError', (error, socket) => {
       // A socket without an address is already closed: the client left, or the broker dropped it and has logged why.
       if (socket.remoteAddress === undefined) return
-      this.events.tlsFailed(plainAddress(socket.remoteAddress), (error as { code?: string }).code ?? error.message)
+      this.options.tlsFailed(plainAddress(socket.remoteAddress), (error as { code?: string }).code ?? error.message)
     })
     this.divertHttp2(server)
     return server
@@ -161,7 +139,7 @@ export class WsServer {
     const http1Listeners = server.listeners('secureConnection')
     server.removeAllListeners('secureConnection').on('secureConnection', (socket: TLSSocket) => {
       if (socket.alpnProtocol !== 'h2') return http1Listeners.forEach((listener) => listener.call(server, socket))
-      this.http2 ??= new Http2Sessions((exchange) => this.events.http(exchange))
+      this.http2 ??= new Http2Sessions((exchange) => this.options.http(exchange))
       this.http2.add(socket, this.connectionOf(socket))
     })
   }
@@ -186,21 +164,19 @@ export class WsServer {
       remoteAddress: connection.remoteAddress,
       certificateName: connection.certificateName,
     }
-    const complete = (acceptance: Acceptance): void => {
-      this.chosen.set(request, acceptance.protocol ?? false)
-      this.webSockets.handleUpgrade(request, socket, head, (ws) => this.open(ws, socket, acceptance))
-    }
-    this.events.upgrade(upgrade, complete, socket)
+    const acceptance = this.options.upgrade(upgrade)
+    this.chosen.set(request, acceptance.protocol ?? false)
+    this.webSockets.handleUpgrade(request, socket, head, (ws) => this.open(ws, socket, acceptance))
   }
 
   private open(ws: WebSocket, raw: NetSocket, acceptance: Acceptance): void {
     const key = keyOf(raw)
-    new WsSocket(ws, raw, this.settings, () => this.trust(key)).open(acceptance)
+    new WsSocket(ws, raw, this.options, () => this.trust(key)).open(acceptance)
   }
 
   private http(request: IncomingMessage, response: ServerResponse): void {
     const connection = this.connectionOf(request.socket)
-    connection.serveInOrder(response, () => this.events.http(new NodeExchange(request, response, connection)))
+    connection.serveInOrder(response, () => this.options.http(new NodeExchange(request, response, connection)))
   }
 
   stopListening(): void {

@@ -1,6 +1,6 @@
 /**
  * One WebSocket of the front end `ws`.
- * Runs on: main, or socket threads. Touches: its socket.
+ * Runs on: main. Touches: its socket.
  */
 import type { Socket as NetSocket } from 'node:net'
 import type { RawData, WebSocket } from 'ws'

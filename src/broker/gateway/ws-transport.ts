@@ -1,5 +1,5 @@
 /**
- * The front end `ws` on the main thread: for every Node.js that uWebSockets.js has no binary for.
+ * The front end `ws`: for every Node.js that uWebSockets.js has no binary for.
  * Runs on: main. Touches: sockets.
  */
 import type { Socket as NetSocket } from 'node:net'
@@ -21,12 +21,15 @@ class WsTransport implements Transport {
   constructor(options: TransportOptions) {
     this.options = options
     this.unauthenticated = new UntrustedSockets(options)
-    this.server = new WsServer(options, {
-      tlsFailed: (address, reason) => options.tlsFailed(address, reason),
-      upgrade: (request, complete) => complete(options.upgrade(request)),
-      http: (exchange) => options.http(exchange),
-    })
-    this.server.listener.on('connection', (socket: NetSocket) => {
+    this.server = new WsServer(options)
+    const { listener } = this.server
+    const servers = listener.listeners('connection')
+    listener.removeAllListeners('connection').on('connection', (socket: NetSocket) => {
+      const serve = (): void => {
+        if (!listener.listening) return void socket.destroy()
+        for (const server of servers) server.call(listener, socket)
+      }
+      if (!options.holdsBack?.(socket, serve)) serve()
       const onSettled = this.unauthenticated.add(socket, () => socket.destroy())
       this.server.watch(socket, options.idleTimeoutMs(), onSettled)
     })

@@ -47,7 +47,7 @@ import { createMetricsMemory, MetricsReader, MetricsWriter } from '#core/threads
 import { createDoorbell, Doorbell } from '#core/threads/ring/doorbell.js'
 import { createRing } from '#core/threads/ring/ring.js'
 import type { StartWorker, WorkerThread } from '../test-hooks.js'
-import { createSocketRings } from './socket-rings.js'
+import { SocketPassing } from './socket-passing.js'
 import { workerExecArgv } from './worker-exec-argv.js'
 
 /** What shards need in a cluster. */
@@ -131,7 +131,6 @@ interface ShardHandle {
   readonly worker: WorkerThread
   appliedVersion: number
   clearedVersion: number
-  hasSocketRings?: true
 }
 
 /** One worker's response to a ping. It never resolves if the worker is stuck. */
@@ -167,6 +166,12 @@ export class WorkerFleet {
   private recoveryEnded = Promise.resolve()
   private read: { readonly worker: WorkerThread; readonly doorbell: SharedArrayBuffer } | undefined
   private nextFrontEnd = 1
+  readonly sockets: SocketPassing = new SocketPassing({
+    channels: () => this.channels,
+    send: (shard, message) => this.sendToShard(this.shards[shard]!, message),
+    newFrontEnd: () => ({ id: this.nextFrontEnd++, metrics: this.takeMetrics() }),
+    hasKafka: () => this.options.config.kafkaPort >= 0,
+  })
   /** The metrics of front ends in their own threads, including those that have exited. */
   readonly frontEndMetrics: ThreadMetrics[] = []
   /** The metrics memory of exited front ends. New front ends continue their counters. */
@@ -327,6 +332,8 @@ export class WorkerFleet {
       this.options.onArchiveQuestion?.(message)
     } else if (message.kind === 'loanEnded') {
       this.frontEnds.get(message.frontEnd)?.postMessage(message)
+    } else if (message.kind === 'produceSocketEnded') {
+      this.sockets.ended(message)
     } else if (message.kind === 'needSync') {
       void this.startSync()
     } else if (message.kind === 'offline') {
@@ -536,24 +543,8 @@ export class WorkerFleet {
       isClosing = true
       void worker.terminate()
     }
-    const lend = (loan: SocketLoan): void => this.lend(channel.id, loan)
+    const lend = (loan: SocketLoan): void => this.sockets.lend(channel.id, loan)
     return { post: (message) => worker.postMessage(message), lend, close, kill: () => void worker.terminate() }
-  }
-
-  /** With its first socket, a shard becomes a front end of all shards. */
-  private lend(frontEnd: number, loan: SocketLoan): void {
-    const borrower = this.shards[loan.shard]!
-    if (borrower.hasSocketRings === undefined) {
-      borrower.hasSocketRings = true
-      const id = this.nextFrontEnd++
-      const rings = this.shards.map((handle) => {
-        const pair = createSocketRings(this.shards.length)
-        this.sendToShard(handle, { kind: 'openFrontEnd', id, rings: { ...pair, doorbell: borrower.channel.doorbell } })
-        return { ...pair, doorbell: handle.channel.doorbell }
-      })
-      this.sendToShard(borrower, { kind: 'socketRings', rings, metrics: this.takeMetrics() })
-    }
-    this.sendToShard(borrower, { kind: 'lend', frontEnd, loan })
   }
 
   /** Call it once the front end's thread has exited. */

@@ -34,7 +34,7 @@ export function frontEndCheck(probes: Probes, config: BrokerConfig): Finding {
   return fail('front end', `frontEnd is uws, but ${why}`, 'Set frontEnd: auto or ws; or use Node.js 20.')
 }
 
-export function coresCheck(probes: Probes, { pinShards, socketThreads }: BrokerConfig, shardCount: number): Finding {
+export function coresCheck(probes: Probes, { pinShards }: BrokerConfig, shardCount: number): Finding {
   const cores = probes.cores()
   const quota = probes.cpuQuota()
   const shards = `${shardCount} shard${shardCount === 1 ? '' : 's'}`
@@ -53,10 +53,6 @@ export function coresCheck(probes: Probes, { pinShards, socketThreads }: BrokerC
   }
   if (shardCount > cores.length - 1) {
     return warn('cores', `${found}: too many to have one each, not pinned`, 'Lower shards, or set it to 0.')
-  }
-  if (shardCount + socketThreads > cores.length - 1) {
-    const what = `${found}, and socketThreads is ${socketThreads}: they share cores with the main thread`
-    return warn('cores', what, 'Lower socketThreads or shards.')
   }
   if (!pinShards) return ok('cores', `${found}, not pinned (pinShards: false)`)
   if (probes.canPin()) return ok('cores', `${found}, each pinned to its own`)

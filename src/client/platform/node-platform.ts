@@ -8,6 +8,7 @@ import { foreignOptions } from './foreign-options.js'
 import { installNativeCrc32c } from './node-crc32c.js'
 import { nodeCauseOf } from './node-errors.js'
 import { nodePacker, nodePackerRemedy } from './node-packers.js'
+import { NodeProduceSockets } from './node-produce-sockets.js'
 import { beforeEnd, onStopSignal } from './node-signals.js'
 import { checkTls, loadWebSocket, NodeSocket } from './node-socket.js'
 import type { Platform } from './platform.js'
@@ -21,6 +22,7 @@ export const nodePlatform: Platform = {
     return loadWebSocket()
   },
   openSocket: (request, listener) => new NodeSocket(request, listener),
+  produceSockets: (home) => new NodeProduceSockets(home),
   checkTls,
   causeOf: nodeCauseOf,
   atEndOfTurn: (callback) => void setImmediate(callback),

@@ -115,7 +115,7 @@ export function checkTls(tls: TlsOptions | undefined, isStrict: boolean | undefi
 }
 
 /** What ws hands to tls.connect. */
-type TlsFields = Ws.ClientOptions & { servername?: string }
+type TlsFields = Pick<Ws.ClientOptions, 'ca' | 'cert' | 'key' | 'rejectUnauthorized'> & { servername?: string }
 
 /** Converts the options to the form that tls.connect takes. */
 export function tlsFields(tls: TlsOptions | undefined): TlsFields {

@@ -7,6 +7,9 @@ import type { CodecName } from '#core/storage/log/record-batch.js'
 import type { HeartbeatReply, HeartbeatCommand } from '../processing/heartbeat-sender.js'
 import type * as spans from '../spans.js'
 import type { ByteReader } from '#core/base/bytes/byte-reader.js'
+import type { StreamBusError } from '#core/base/errors/streambus-error.js'
+import type { ProduceBatch } from '#core/client/produce-batch.js'
+import type { BatchSender, SenderOptions, Slot } from '../batch-sender.js'
 
 export interface Platform {
   /** Program and version for the broker's log, when the caller gives none. */
@@ -18,6 +21,8 @@ export interface Platform {
    * options.
    */
   openSocket(request: SocketRequest, listener: SocketListener): Socket
+  /** Absent where the broker's offers of produce sockets are ignored. */
+  produceSockets?(home: ProduceSocketHome): ProduceSockets
   /** Reports unknown options of TLS, as `checkOptions` does. */
   checkTls?(tls: TlsOptions | undefined, isStrict: boolean | undefined): void
   /** What an error of the socket means. */
@@ -128,4 +133,27 @@ export interface Socket {
   close(): void
   /** Closes at once, without calling `ended`. */
   terminate(): void
+}
+
+/** The connection that gets offers of produce sockets. */
+export interface ProduceSocketHome extends Pick<SocketRequest, 'url' | 'tls'> {
+  readonly requestTimeoutMs: number
+  readonly maxInFlightBytes: number
+  drop(error: StreamBusError): void
+}
+
+export interface BatchSocket {
+  /** Marks the batch as sent, or returns false if the socket can't take it now. */
+  send(sender: BatchSender, slot: Slot, batch: ProduceBatch, acks: number, nowMs: number): boolean
+}
+
+/** The sockets that carry a connection's batches straight to the broker's shards. They end with the connection. */
+export interface ProduceSockets {
+  readonly isWaiting: boolean
+  offered(body: ByteReader): void
+  /** Returns undefined if the batch must use the connection itself. */
+  socketFor(partitionId: number, batch: ProduceBatch, options: SenderOptions): BatchSocket | undefined
+  flush(): void
+  tick(nowMs: number): void
+  close(error: StreamBusError): void
 }

@@ -219,13 +219,13 @@ describe('client certificates', () => {
   }
 
   it('run on ws, and say why', async () => {
-    const { gateway } = await open({ frontEnd: 'auto', socketThreads: 0 })
+    const { gateway } = await open({ frontEnd: 'auto' })
     expect(gateway.frontEnd).to.equal('ws')
     expect(gateway.frontEndReason).to.contain('tlsClientCaFile is set')
   })
 
   it('are refused on uws by name', async () => {
-    const error: unknown = await open({ frontEnd: 'uws', socketThreads: 0 }).catch((thrown: unknown) => thrown)
+    const error: unknown = await open({ frontEnd: 'uws' }).catch((thrown: unknown) => thrown)
     expect(StreamBusError.is(error) && error.name).to.equal('UNSUITABLE_RUNTIME')
     expect((error as Error).message).to.contain('does not enforce client certificates')
   })

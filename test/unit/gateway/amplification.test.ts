@@ -86,7 +86,7 @@ describe('requests that ask for much', () => {
 
   async function pileUp(frontEnd: 'uws' | 'ws'): Promise<void> {
     // The test looks at the socket itself, which must therefore be on this thread.
-    await open({ config: { frontEnd, socketThreads: 0, maxFrameBytes: 64 * 1024 } })
+    await open({ config: { frontEnd, maxFrameBytes: 64 * 1024 } })
     stopTurns()
     for (let index = 0; index < 3; index++) client.send(pings(5000))
   }

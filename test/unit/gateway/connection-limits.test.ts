@@ -260,7 +260,7 @@ describe('frontEnd: auto', () => {
   })
 
   it('is what a gateway starts with', async () => {
-    const fixture = await GatewayFixture.open({ config: { socketThreads: 0 }, tokens: table })
+    const fixture = await GatewayFixture.open({ tokens: table })
     expect(fixture.gateway.frontEnd).to.equal('ws')
     expect(fixture.gateway.frontEndReason).to.equal('clients need a token')
     await fixture.close()

@@ -128,13 +128,7 @@ export class Loan {
     const { board } = this
     const { broker, connection } = this.parts
     const { traffic, account } = connection
-    const [receivedBytes, sentBytes] = [board.take('receivedBytes'), board.take('sentBytes')]
-    for (const counts of [traffic, account.meter]) {
-      counts.receivedBytes += receivedBytes
-      counts.sentBytes += sentBytes
-    }
-    traffic.writtenRecords += board.take('writtenRecords')
-    account.meter.timeMs += board.take('timeUs') / 1000
+    const { receivedBytes, sentBytes } = board.moveUsage(traffic, account.meter)
     broker.lender.writers.wrote(account.name, receivedBytes)
     if (sentBytes > 0 || board.isProducing) connection.progressMs = performance.now()
     connection.countMemory()

@@ -16,7 +16,8 @@ import { maxLaneBatches, produceKey } from '../../shared/kafka-lane/produce-lane
 import type { ProducerStart } from '../../shared/kafka-lane/producer-starts.js'
 import { SentBatches } from '../../shared/kafka-lane/sent-batches.js'
 import { Verdicts } from '../../shared/kafka-lane/verdicts.js'
-import type { ShardSockets } from './shard-sockets.js'
+import type { ShardSocket, ShardSockets } from './shard-sockets.js'
+import { SocketTurns } from './socket-turns.js'
 
 /**
  * A socket goes back after this long without a request. If the client has stalled, the lender's timeouts apply. If the
@@ -27,13 +28,14 @@ const idleMs = 1000
 const readBuffer = new Uint8Array(128 * 1024)
 const ready: LaneResponse[] = []
 
-export class BorrowedSocket extends SentBatches implements ResponseListener {
+export class BorrowedSocket extends SentBatches implements ShardSocket, ResponseListener {
   readonly account: Account
   readonly frontEnd: number
   readonly loan: SocketLoan
   private readonly host: ShardSockets
   private readonly socket: Socket
   private readonly board: LoanBoard
+  private readonly turns: SocketTurns
   private readonly frames = new FrameDecoder()
   private readonly verdicts = new Verdicts()
   private readonly responses: LaneResponse[] = []
@@ -41,7 +43,6 @@ export class BorrowedSocket extends SentBatches implements ResponseListener {
   private readonly usage: LoanUsage = { receivedBytes: 0, sentBytes: 0, writtenRecords: 0, timeUs: 0 }
   private phase: 'serving' | 'returning' | 'ended' = 'serving'
   private lastRequestMs: number
-  private isAtGate = false
   private isFlushDue = false
 
   constructor(host: ShardSockets, frontEnd: number, loan: SocketLoan) {
@@ -51,9 +52,8 @@ export class BorrowedSocket extends SentBatches implements ResponseListener {
     this.loan = loan
     this.lastRequestMs = performance.now() - Number(process.hrtime.bigint() - loan.lentNs) / 1e6
     this.board = new LoanBoard(loan.board)
-    this.account = host.accounts
-      .tagged(loan.payer)
-      .limitedBy({ spend: (tookMs) => (this.usage.timeUs += tookMs * 1000) })
+    this.account = host.accountOf(loan.payer, this.usage)
+    this.turns = new SocketTurns(host.turns, this, 'kafka')
     this.verdicts.clientId = loan.clientId
     for (const topic of loan.topics) this.verdicts.add(topic)
     this.frames.push(loan.received)
@@ -115,7 +115,7 @@ export class BorrowedSocket extends SentBatches implements ResponseListener {
       if (this.phase !== 'serving' || this.board.state !== LoanState.open) return this.stop()
       if (frames.nextKey !== produceKey || frames.nextLength > this.loan.limits.requestBytes) return this.stop()
       if (!frames.hasFrame) break
-      if (!this.hasRoom || !this.hasTurn()) return false
+      if (!this.hasRoom || !this.turns.tryEnter()) return false
       const nowMs = performance.now()
       if (nowMs - this.lastRequestMs > idleMs || host.inFlightBytes >= borrowedInFlightBytes) return this.stop()
       const { bytes, nextStart, nextEnd } = frames
@@ -144,20 +144,6 @@ export class BorrowedSocket extends SentBatches implements ResponseListener {
     if (this.responses.length >= Math.min(inFlightRequests, maxLaneBatches) || this.count >= maxLaneBatches)
       return false
     return this.sizeBytes < inFlightBytes && !this.host.isWaiting(this)
-  }
-
-  private hasTurn(): boolean {
-    const { turns } = this.host
-    if (this.isAtGate) return false
-    if (turns.tryEnterBriefly(this.account, 'kafka')) return true
-    this.isAtGate = true
-    turns.wait(this.account, 'kafka', this.onTurn, this)
-    return false
-  }
-
-  private readonly onTurn = (): void => {
-    this.isAtGate = false
-    this.advance()
   }
 
   completed(response: LaneResponse): void {
@@ -217,6 +203,11 @@ export class BorrowedSocket extends SentBatches implements ResponseListener {
     this.frames.clear()
     socket.destroy()
     this.board.report(this.usage, 0, 0)
-    this.host.ended(this, isIntact ? rest : undefined)
+    this.host.ended(this, {
+      kind: 'loanEnded',
+      frontEnd: this.frontEnd,
+      id: this.loan.id,
+      rest: isIntact ? rest : undefined,
+    })
   }
 }

@@ -1,21 +1,32 @@
 /**
- * The sockets that a shard has borrowed, and what they share. To the shards, this one included, they are one more front
+ * The sockets that a shard reads, and what they share. To the shards, this one included, they are one more front
  * end: their batches pass the same gates and rings as all others.
  * Runs on: shard worker. Touches: its rings to every shard, its port.
  */
 import { closeSync } from 'node:fs'
 import { BlockPool } from '#core/base/bytes/block-pool.js'
+import type { Account } from '#core/frontend/fair/account.js'
 import { Accounts } from '#core/frontend/fair/accounts.js'
 import { ThreadGate } from '#core/frontend/fair/thread-gate.js'
+import { FrontEndMetrics } from '#core/frontend/figures/front-end-metrics.js'
+import { ProduceStages } from '#core/frontend/shards/produce-stages.js'
 import { ShardProxy } from '#core/frontend/shards/shard-proxy.js'
 import { type FromShard, shardOf } from '#core/threads/mailbox/control.js'
-import type { SocketLoan, ToBorrower } from '#core/threads/mailbox/socket-loans.js'
+import type { LoanUsage, ProduceSocketStart, SocketLoan, ToBorrower } from '#core/threads/mailbox/socket-loans.js'
 import { isPowerOfTwo } from '#core/threads/metrics/repeat-counter.js'
+import { sharedClockOffsetMs } from '#core/threads/metrics/shared-clock.js'
 import { eventLoop } from '../../shared/event-loop.js'
 import { KafkaMetrics } from '../../shared/kafka-lane/kafka-metrics.js'
-import type { LoanRest } from '../../shared/kafka-lane/loan-rest.js'
 import { ProduceLane } from '../../shared/kafka-lane/produce-lane.js'
 import { BorrowedSocket } from './borrowed-socket.js'
+import { ProduceSocket } from './produce-socket.js'
+
+export interface ShardSocket {
+  readonly account: Account
+  /** Sends the answers that are ready. */
+  flush(): void
+  review(nowMs: number): void
+}
 
 export type SocketRings = Extract<ToBorrower, { kind: 'socketRings' }>
 
@@ -25,19 +36,23 @@ const retryMs = 1
 
 export class ShardSockets {
   readonly lane = new ProduceLane()
-  readonly accounts = new Accounts()
   readonly metrics: KafkaMetrics
+  /** For streambus.v1. It shares the writer of `metrics`. */
+  readonly nativeMetrics: FrontEndMetrics
   readonly turns: ThreadGate
   /** Asks for a turn of the shard, once all sockets have been read. */
   readonly wake: () => void
   /** The unanswered batches of all sockets. */
   inFlightBytes = 0
   /** Without a living socket, V8 forgets their shape and throws away the compiled code of the shard's whole turn. */
-  lastEnded: BorrowedSocket | undefined
+  private readonly lastEnded = new Map<string, ShardSocket>()
+  private readonly accounts = new Accounts()
+  private readonly stages: ProduceStages
   private readonly say: (message: FromShard) => void
-  private readonly sockets = new Set<BorrowedSocket>()
-  private readonly unflushed: BorrowedSocket[] = []
+  private readonly sockets = new Set<ShardSocket>()
+  private readonly unflushed: ShardSocket[] = []
   private readonly proxies: readonly ShardProxy[]
+  private readonly proxiesByShard: readonly (ShardProxy | undefined)[]
   /** The sockets limit `inFlightBytes` instead, so no batch is refused for lack of room. */
   private readonly budget = { usedBytes: 0, maxBytes: Number.POSITIVE_INFINITY }
   private nextReviewMs = 0
@@ -48,8 +63,13 @@ export class ShardSockets {
     this.wake = wake
     this.metrics = new KafkaMetrics(metrics, 'frontEnd')
     this.turns = new ThreadGate(eventLoop, (kind) => this.metrics.longStep(kind))
-    const shared = { budget: this.budget, nowMs: eventLoop.nowMs, blocks: new BlockPool() }
-    this.proxies = rings.map((pair) => new ShardProxy({ ...pair, ...shared }))
+    const { writer } = this.metrics
+    const { nowMs } = eventLoop
+    this.nativeMetrics = new FrontEndMetrics(metrics, 'frontEnd', writer)
+    this.stages = new ProduceStages(writer, nowMs, sharedClockOffsetMs(process.hrtime, nowMs))
+    const shared = { budget: this.budget, nowMs, blocks: new BlockPool(), stages: this.stages }
+    this.proxiesByShard = rings.map((pair) => pair && new ShardProxy({ ...pair, ...shared }))
+    this.proxies = this.proxiesByShard.filter((proxy) => proxy !== undefined)
   }
 
   get isEmpty(): boolean {
@@ -78,14 +98,37 @@ export class ShardSockets {
     else socket.giveBack()
   }
 
+  adopt(id: number, start: ProduceSocketStart): void {
+    let socket: ProduceSocket | undefined
+    try {
+      socket = new ProduceSocket(this, id, start)
+      this.sockets.add(socket)
+      socket.open()
+    } catch (error) {
+      this.reportBug(error)
+      if (socket !== undefined) return socket.close()
+      closeSync(start.descriptor)
+      this.say({ kind: 'produceSocketEnded', id, exit: 'unopened' })
+    }
+  }
+
+  /** The time that the account spends on this thread is added to `usage`. */
+  accountOf(payer: SocketLoan['payer'], usage: LoanUsage): Account {
+    return this.accounts.tagged(payer).limitedBy({ spend: (tookMs) => (usage.timeUs += tookMs * 1000) })
+  }
+
+  private get borrowed(): BorrowedSocket[] {
+    return [...this.sockets].filter((socket) => socket instanceof BorrowedSocket)
+  }
+
   /** Call it before the shard confirms a change of the metadata, which may have revoked a right. */
   giveBackAll(): void {
-    for (const socket of this.sockets) socket.giveBack()
+    for (const socket of this.borrowed) socket.giveBack()
   }
 
   /** Call it when a lender's thread has ended. */
   closeAllOf(frontEnd: number): void {
-    for (const socket of this.sockets) if (socket.frontEnd === frontEnd) socket.close()
+    for (const socket of this.borrowed) if (socket.frontEnd === frontEnd) socket.close()
   }
 
   /** Sends the responses that are complete, and wakes the shards that have new batches. */
@@ -97,6 +140,7 @@ export class ShardSockets {
       if (proxy.hasWaiting) proxy.pumpWaiting()
     }
     while (unflushed.length > 0) unflushed.shift()!.flush()
+    this.stages.sent()
     for (const proxy of proxies) proxy.flush()
     if (nowMs < this.nextReviewMs) return
     this.nextReviewMs = nowMs + reviewIntervalMs
@@ -105,30 +149,30 @@ export class ShardSockets {
   }
 
   proxyFor(partitionId: number): ShardProxy {
-    return this.proxies[shardOf(partitionId, this.proxies.length)]!
+    return this.proxiesByShard[shardOf(partitionId, this.proxiesByShard.length)]!
   }
 
-  isWaiting(socket: BorrowedSocket): boolean {
+  isWaiting(socket: ShardSocket): boolean {
     if (this.budget.usedBytes > 0) for (const proxy of this.proxies) if (proxy.isWaiting(socket)) return true
     return false
   }
 
-  flushLater(socket: BorrowedSocket): void {
+  flushLater(socket: ShardSocket): void {
     this.unflushed.push(socket)
   }
 
-  ended(socket: BorrowedSocket, rest: LoanRest | undefined): void {
+  ended(socket: ShardSocket, end: FromShard): void {
     this.sockets.delete(socket)
-    this.lastEnded = socket
+    this.lastEnded.set(end.kind, socket)
     this.wake()
     this.metrics.writer.publish(Number.POSITIVE_INFINITY)
-    this.say({ kind: 'loanEnded', frontEnd: socket.frontEnd, id: socket.loan.id, rest })
+    this.say(end)
   }
 
   /** A client can repeat its request, so the log has the 1st, 2nd, 4th, 8th ... */
   reportBug(thrown: unknown): void {
     if (!isPowerOfTwo(++this.bugCount)) return
     const what = String(thrown instanceof Error ? thrown.stack : thrown)
-    this.say({ kind: 'log', level: 'error', message: `a Kafka request failed; please report this bug: ${what}` })
+    this.say({ kind: 'log', level: 'error', message: `a produce request failed; please report this bug: ${what}` })
   }
 }

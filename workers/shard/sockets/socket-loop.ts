@@ -1,11 +1,12 @@
 /**
- * Steps a shard from its thread's event loop, which reads the borrowed sockets in between. A shard without sockets
+ * Steps a shard from its thread's event loop, which reads its sockets in between. A shard without sockets
  * sleeps on its doorbell instead, because that wakes faster.
  * Runs on: shard worker. Touches: the doorbell, a timer.
  */
 import type { FromShard } from '#core/threads/mailbox/control.js'
 import { ended } from '../../shared/thread-port.js'
 import type { ShardThread } from '../shard-thread.js'
+import { loadTls } from './produce-handshake.js'
 import { ShardSockets } from './shard-sockets.js'
 
 export class SocketLoop {
@@ -18,7 +19,8 @@ export class SocketLoop {
   private timerMs = Number.POSITIVE_INFINITY
   private sleepsSinceMs = 0
 
-  constructor(thread: ShardThread, say: (message: FromShard) => void) {
+  constructor(thread: ShardThread, say: (message: FromShard) => void, hasTls: boolean) {
+    if (hasTls) loadTls()
     this.thread = thread
     thread.openSockets = (rings) => new ShardSockets(rings, say, this.wake)
   }

@@ -151,7 +151,6 @@ describe('doctor', function () {
     ['a quota', checks.coresCheck({ ...healthy, cpuQuota: () => 1.5 }, config, 3), 'warn', /quota of 1\.5 cores/],
     ['one core', checks.coresCheck({ ...healthy, cores: () => [0] }, config, 1), 'warn', /1 shard on 1 core:/],
     ['too many shards', checks.coresCheck(healthy, config, 4), 'warn', /4 shards on 4 cores: too many/],
-    ['too many socket threads', checks.coresCheck(healthy, { ...config, socketThreads: 2 }, 2), 'warn', /Threads is 2/],
     ['no koffi', checks.coresCheck({ ...healthy, canPin: () => false }, config, 3), 'warn', /koffi/],
     ['little memory', checks.memoryCheck({ ...healthy, memoryBytes: () => GiB / 4 }, config, 3), 'fail', /of 256 MiB/],
     ['just enough memory', checks.memoryCheck({ ...healthy, memoryBytes: () => GiB }, config, 3), 'warn', /room for/],

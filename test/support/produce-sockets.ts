@@ -1,0 +1,102 @@
+/**
+ * Producers that are busy enough to get produce sockets: the real client, and one that sends any bytes.
+ * Runs on: the test's main thread.
+ */
+import { once } from 'node:events'
+import { connect, type Socket } from 'node:net'
+import { setTimeout as delay } from 'node:timers/promises'
+import { expect } from 'chai'
+import { Api, readProduceSocketPush, writeProduceRequest } from '#core/wire/protocol/codecs.generated.js'
+import { FrameWriter } from '#core/wire/protocol/frame.js'
+import { type Client, connectOn } from '#src/client/client.js'
+import { nodePlatform } from '#src/client/platform/node-platform.js'
+import { until } from './until.js'
+
+export const hasProduceSockets = process.platform === 'linux'
+export const socketBatches = 'produce_socket_batches_total'
+export const exits = (reason: string) => `produce_socket_exits_total{reason="${reason}"}`
+const filler = Buffer.alloc(100_000)
+
+/** Writes numbered records to each partition until it is stopped, with several batches in flight. */
+export class BusyProducer {
+  /** The numbers of the acknowledged records, by partition and offset. */
+  readonly acknowledged: number[][]
+  readonly errors = new Set<string>()
+  readonly producer
+  private readonly topic: string
+  private readonly loops: Promise<void>[]
+  private isStopped = false
+  private count = 0
+
+  constructor(client: Client, topic: string, partitionCount = 1, options = {}) {
+    this.topic = topic
+    this.producer = client.producer({ lingerMs: 0, batchBytes: 16_384, ...options })
+    this.acknowledged = Array.from({ length: partitionCount }, () => [])
+    this.loops = Array.from({ length: 4 * partitionCount }, (_, index) => this.loop(index % partitionCount))
+  }
+
+  private async loop(partition: number): Promise<void> {
+    while (!this.isStopped) {
+      const number = this.count++
+      const sent = this.producer.send({ topic: this.topic, partition, key: `${number}`, value: filler }).then(
+        ({ offset }) => (this.acknowledged[partition][offset] = number),
+        (error) => this.errors.add(error.name),
+      )
+      await Promise.all([sent, delay(25)])
+    }
+  }
+
+  async stop(): Promise<void> {
+    this.isStopped = true
+    await Promise.all(this.loops)
+  }
+
+  /** Stops. The topic must have the acknowledged records, once and in order. Returns how many others it has. */
+  async verify(client: Client): Promise<number> {
+    await this.stop()
+    const stored: number[][] = this.acknowledged.map(() => [])
+    for await (const record of client.consumer({ topic: this.topic, from: 'earliest', untilEnd: true }).records()) {
+      stored[record.partition][record.offset] = Number(String(record.key))
+    }
+    for (const [partition, numbers] of stored.entries()) {
+      expect(numbers).to.deep.equal([...new Set(numbers)].sort((a, b) => a - b))
+      expect(this.acknowledged[partition].filter((number, offset) => numbers[offset] !== number)).to.deep.equal([])
+    }
+    return stored.flat().length - this.acknowledged.flat().length
+  }
+}
+
+/** Returns a client that has left an offer unused, and that offer. */
+export async function withOffer(options: object, topic: string) {
+  let offer
+  const nothing = () => undefined
+  const offered = (body) => (offer = readProduceSocketPush(body))
+  const sockets = { offered, isWaiting: false, socketFor: nothing, flush: nothing, tick: nothing, close: nothing }
+  const client = await connectOn({ ...nodePlatform, produceSockets: () => sockets }, options)
+  const busy = new BusyProducer(client, topic)
+  await until('the broker offers a socket', () => offer).finally(() => busy.stop())
+  return { client, offer }
+}
+
+/** Follows docs/reference/protocol.md. `status` is 0 if the broker closes the socket instead of answering. */
+export async function openByHand(port: number, { tag, secret }) {
+  const socket: Socket = connect(port, '127.0.0.1').setNoDelay()
+  const closed = new Promise((resolve) => socket.on('error', () => undefined).on('close', () => resolve([''])))
+  const upgrade = 'Connection: Upgrade\r\nUpgrade: streambus.produce.v1'
+  socket.write(`GET /${tag} HTTP/1.1\r\nHost: 127.0.0.1\r\n${upgrade}\r\nStreamBus-Secret: ${secret}\r\n\r\n`)
+  const [head] = await Promise.race([once(socket, 'data'), closed])
+  const chunks: Buffer[] = []
+  socket.on('data', (chunk) => chunks.push(chunk))
+  const answeredIds = () => {
+    const bytes = Buffer.concat(chunks)
+    return Array.from({ length: bytes.length / 28 }, (_, index) => bytes.readUInt32BE(28 * index + 8))
+  }
+  return { socket, closed, answeredIds, status: Number(String(head).split(' ')[1] ?? 0) }
+}
+
+export function produceMessage(id: number, partitionId: number, batch: Uint8Array, acks = -1): Buffer {
+  const writer = new FrameWriter()
+  writeProduceRequest(writer.begin(Api.Produce, 0, id), { partitionId, acks, batch })
+  writer.end()
+  return Buffer.from(writer.view())
+}

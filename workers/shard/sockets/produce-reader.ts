@@ -1,0 +1,64 @@
+/**
+ * Finds the Produce messages of streambus.v1 in a produce socket's bytes, without copying their batches.
+ * Runs on: shard worker. Touches: the chunks that it is given.
+ */
+import { ReceivedBytes } from '#core/frontend/connections/received-bytes.js'
+import type { ProducedBatch } from '#core/frontend/shards/produce-target.js'
+import { Api } from '#core/wire/protocol/codecs.generated.js'
+import { suitsProduceSocket } from '#core/wire/protocol/produce-socket.js'
+
+/** After the message's length. */
+const At = { apiAndFlags: 4, correlationId: 8, partitionId: 12, acks: 16, batchLength: 18, batch: 22 } as const
+
+export class ProduceReader extends ReceivedBytes {
+  private readonly partitionIds: ReadonlySet<number>
+  private readonly maxBatchBytes: number
+  private readonly batch: ProducedBatch
+  /** The size of the message that has begun to arrive, or 0. */
+  private messageBytes = 0
+
+  constructor(partitionIds: ReadonlySet<number>, maxBatchBytes: number) {
+    super()
+    this.partitionIds = partitionIds
+    this.maxBatchBytes = maxBatchBytes
+    this.batch = { token: 0, partitionId: 0, acks: 0, bytes: this.bytes, start: 0, length: 0, startedMs: 0 }
+  }
+
+  /** The batch is valid until the next call of any method. */
+  peek(): ProducedBatch | 'incomplete' | 'unsuited' {
+    if (this.sizeBytes < At.batch) return 'incomplete'
+    const { batch, bytes } = this
+    const length = this.uint32(At.batchLength)
+    const partitionId = this.uint32(At.partitionId)
+    const isProduce = this.uint32(At.apiAndFlags) === Api.Produce << 16 && this.uint32(0) + 4 === At.batch + length
+    if (!isProduce || length > this.maxBatchBytes || !this.partitionIds.has(partitionId)) return 'unsuited'
+    this.messageBytes = At.batch + length
+    if (this.sizeBytes < this.messageBytes) return 'incomplete'
+    batch.token = this.uint32(At.correlationId)
+    batch.partitionId = partitionId
+    batch.acks = this.uint32(At.acks) >> 16
+    batch.bytes = bytes
+    batch.start = this.start + At.batch
+    batch.length = length
+    return suitsProduceSocket(bytes, batch.start, length, batch.acks) ? batch : 'unsuited'
+  }
+
+  /** Uses up the message that `peek` has returned, and returns its size. */
+  skip(): number {
+    const { messageBytes } = this
+    this.start += messageBytes
+    this.messageBytes = 0
+    return messageBytes
+  }
+
+  /** Call it before the last chunk is overwritten. */
+  keepRest(): void {
+    this.keep(this.messageBytes)
+  }
+
+  private uint32(offset: number): number {
+    const { bytes } = this
+    const at = this.start + offset
+    return ((bytes[at]! << 24) | (bytes[at + 1]! << 16) | (bytes[at + 2]! << 8) | bytes[at + 3]!) >>> 0
+  }
+}
