@@ -260,7 +260,7 @@ const shortNames = {
   mangleCache: Object.fromEntries(sharedNames.map((name, index) => [name, `$${index.toString(36)}`])),
 }
 
-const forBrowsers = { platform: 'browser', target: 'es2022', ...shortNames, dropLabels: ['nodeOnly'] }
+const forBrowsers = { platform: 'browser', target: 'es2022', ...shortNames, dropLabels: ['nodeOnly', 'withSockets'] }
 const minified = { ...forBrowsers, minify: true, sourcemap: false }
 
 /** The client alone, for the package `streambus-client`. */
@@ -324,6 +324,7 @@ const consolePage = {
   target: 'es2022',
   charset: 'utf8',
   loader: { '.html': 'copy' },
+  dropLabels: ['withSockets'],
   plugins: [
     errorTableWithout(errorsOfPrograms, remediesNeverInConsole),
     inlinedTables,

@@ -241,7 +241,7 @@ export class BatchSender {
     for (let batch = this.nextOf(slot, nowMs); batch !== undefined; batch = this.nextOf(slot, nowMs)) {
       if (this.isBeyondFrame(slot, batch, nowMs)) continue
       // oxlint-disable-next-line no-unused-labels -- The bundles for browsers leave this statement out.
-      nodeOnly: {
+      withSockets: {
         const socket = slot.connection.produceSockets?.socketFor(partitionId, batch, this.options)
         // On another way, the batch could overtake those in flight. Their answers activate the slot again.
         if (socket !== slot.socket && producer.isSending) return true

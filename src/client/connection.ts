@@ -6,7 +6,7 @@
  * Everything written in one event-loop turn is sent as one frame. Every platform's socket guarantees that the session's
  * buffer can be reused once `send` returns.
  */
-// oxlint-disable no-unused-labels -- The bundles for browsers leave out the statements that are labelled nodeOnly.
+// oxlint-disable no-unused-labels -- The bundles for browsers leave out the labelled statements.
 import { ByteReader } from '#core/base/bytes/byte-reader.js'
 import type { ByteWriter } from '#core/base/bytes/byte-writer.js'
 import { backoffMs, retryBackoff } from '#core/client/backoff.js'
@@ -165,7 +165,7 @@ export class Connection {
         subscriptionEnded: (push) => this.subscriptions.get(push.subscriptionId)?.subscriptionEnded(push),
         pushed: (api, body) => {
           if (api === Api.Leaders) this.leadersPushed(body)
-          nodeOnly: if (api === Api.ProduceSocket) {
+          withSockets: if (api === Api.ProduceSocket) {
             const { tls, requestTimeoutMs } = options
             const home = {
               url: this.address.url,
@@ -175,7 +175,8 @@ export class Connection {
             }
             this.produceSockets ??= this.platform.produceSockets?.({ ...home, drop: (error) => this.drop(error) })
             this.produceSockets?.offered(body)
-          } else this.platform.pushed?.(api, body)
+          }
+          nodeOnly: this.platform.pushed?.(api, body)
           for (const user of this.users) user.pushed?.(api, body)
         },
       },
@@ -266,7 +267,7 @@ export class Connection {
 
   /** Whether a response is outstanding. */
   get isWaiting(): boolean {
-    nodeOnly: if (this.produceSockets?.isWaiting) return true
+    withSockets: if (this.produceSockets?.isWaiting) return true
     return this.session.isWaiting
   }
 
@@ -414,7 +415,7 @@ export class Connection {
   }
 
   private lost(error: StreamBusError): void {
-    nodeOnly: {
+    withSockets: {
       this.produceSockets?.close(error)
       this.produceSockets = undefined
     }
@@ -448,7 +449,7 @@ export class Connection {
     if (this.session.state === 'offline' && nowMs >= this.session.connectAtMs) this.connect()
     const error = this.session.tick(nowMs)
     if (error !== undefined) this.drop(error)
-    nodeOnly: this.produceSockets?.tick(nowMs)
+    withSockets: this.produceSockets?.tick(nowMs)
     nodeOnly: renewIfDue(this, this.links[0], nowMs)
     for (const user of this.users) user.tick(nowMs)
     this.flush()
@@ -456,7 +457,7 @@ export class Connection {
 
   /** Sends the buffered messages. It runs automatically at the end of the turn. */
   flush(): void {
-    nodeOnly: this.produceSockets?.flush()
+    withSockets: this.produceSockets?.flush()
     const link = this.links[0]
     if (link === undefined || !link.isOpen) return
     const frame = this.session.takeFrame()
@@ -593,7 +594,7 @@ export class Connection {
     clearInterval(this.timer)
     this.flush()
     this.session.close(closedError())
-    nodeOnly: this.produceSockets?.close(closedError())
+    withSockets: this.produceSockets?.close(closedError())
     this.cluster?.close()
     this.failWaiters(closedError())
     this.links.shift()?.close()

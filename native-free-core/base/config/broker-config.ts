@@ -343,7 +343,7 @@ export function memoryBoundBytes(config: BrokerConfig, shardCount: number, conne
 function borrowedBytes({ kafkaPort, maxSocketsPerShard }: BrokerConfig, shardCount: number): number {
   if (maxSocketsPerShard === 0) return 0
   const rings = ownRingBytes + (kafkaPort < 0 ? 1 : shardCount) * 2.25 * MiB
-  return shardCount * (2 * borrowedInFlightBytes + rings + maxSocketsPerShard * 3 * MiB)
+  return shardCount * (2 * borrowedInFlightBytes + rings + maxSocketsPerShard * 4 * MiB)
 }
 
 /** The Kafka listener stops reading at maxInFlightBytes. This leaves room for what it has read by then. */

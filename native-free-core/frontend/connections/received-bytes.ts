@@ -14,7 +14,7 @@ export class ReceivedBytes {
   /** The unused bytes are bytes[start, end). Views of them are valid until the next `push` or `keep`. */
   bytes: Uint8Array = nothing
   start = 0
-  private end = 0
+  protected end = 0
   private isBorrowed = false
   private block: Block | undefined
 

@@ -117,15 +117,16 @@ describe('a client with produce sockets', () => {
   it(
     'gets the same answers and stores the same records as without them',
     seeded(async (random) => {
-      const timestamp = Date.now()
+      const timestampMs = Date.now()
       const records = Array.from({ length: 300 }, (_, index) => {
-        const odd = index > 50 && index % 40 === 0 && random.pick([{ value: 'x'.repeat(300_000) }, { timestamp: 4e12 }])
+        const odd =
+          index > 50 && index % 40 === 0 && random.pick([{ value: 'x'.repeat(300_000) }, { timestampMs: 4e12 }])
         return {
           topic: 'busy',
           partition: 1,
           key: `${index}`,
           value: random.hex(random.below(3000)),
-          timestamp,
+          timestampMs,
           ...odd,
         }
       })
@@ -149,7 +150,7 @@ describe('a client with produce sockets', () => {
         for await (const one of client
           .consumer({ topic: 'busy', partitions: [1], from: 'earliest', untilEnd: true })
           .records()) {
-          stored.push([one.offset, one.timestamp, one.key, one.value].join())
+          stored.push([one.offset, one.timestampMs, one.key, one.value].join())
         }
         return { answers, stored }
       }

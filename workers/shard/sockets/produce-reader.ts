@@ -9,6 +9,8 @@ import { suitsProduceSocket } from '#core/wire/protocol/produce-socket.js'
 
 /** After the message's length. */
 const At = { apiAndFlags: 4, correlationId: 8, partitionId: 12, acks: 16, batchLength: 18, batch: 22 } as const
+/** A smaller rest is copied, so that one read can bring many messages. */
+const inPlaceFromBytes = 32 * 1024
 
 export class ProduceReader extends ReceivedBytes {
   private readonly partitionIds: ReadonlySet<number>
@@ -53,7 +55,21 @@ export class ProduceReader extends ReceivedBytes {
 
   /** Call it before the last chunk is overwritten. */
   keepRest(): void {
-    this.keep(this.messageBytes)
+    this.keep(this.messageBytes + At.batch)
+  }
+
+  /**
+   * Returns the place for the rest of a large message and the next one's head. Call it after `keepRest`. The place
+   * stays valid until the next `push`, since nothing can be skipped before that.
+   */
+  room(): Uint8Array | undefined {
+    if (this.messageBytes - this.sizeBytes < inPlaceFromBytes) return undefined
+    return this.bytes.subarray(this.end, this.start + this.messageBytes + At.batch)
+  }
+
+  override push(chunk: Uint8Array): void {
+    if (chunk.buffer === this.bytes.buffer) this.end += chunk.length
+    else super.push(chunk)
   }
 
   private uint32(offset: number): number {

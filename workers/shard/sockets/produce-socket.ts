@@ -68,7 +68,8 @@ export class ProduceSocket implements ShardSocket, ProduceOwner {
       this.phase = 'serving'
       this.exit = 'closed'
       const receive = (chunk: Uint8Array): void => this.receive(chunk)
-      if (!readIntoSharedBuffer(socket, receive)) socket.on('data', receive)
+      const room = (): Uint8Array | undefined => (this.phase === 'serving' ? this.reader.room() : undefined)
+      if (!readIntoSharedBuffer(socket, receive, room)) socket.on('data', receive)
     })
   }
 
