@@ -202,7 +202,7 @@ export class BatchSender {
   }
 
   /** A frame carries many responses, so send once, after the last of them has freed its space. */
-  private schedulePump(): void {
+  schedulePump(): void {
     if (this.isPumpScheduled) return
     this.isPumpScheduled = true
     queueMicrotask(() => {
@@ -247,7 +247,7 @@ export class BatchSender {
         if (socket !== slot.socket && producer.isSending) return true
         slot.socket = socket
         if (socket?.send(this, slot, batch, acks, nowMs)) continue
-        if (socket !== undefined) return false
+        if (socket !== undefined) return true
       }
       const answer = new ProduceAnswer(this, slot, batch, acks)
       if (!slot.connection.produce(partitionId, acks, batch.bytes!, answer)) return false

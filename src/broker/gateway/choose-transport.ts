@@ -8,7 +8,7 @@ import type { Transport, TransportOptions } from './transport.js'
 import { createUwsTransport, loadUws, uwsBinaryPath } from './uws-transport.js'
 import { createWsTransport } from './ws-transport.js'
 
-export interface ChosenTransport {
+interface ChosenTransport {
   readonly transport: Transport
   readonly reason: string
 }

@@ -36,6 +36,7 @@ export class ProduceSocket implements BatchSocket {
   private readonly socket: Socket
   private readonly spareWriters: FrameWriter[]
   private readonly unanswered = new RequestsByNumber<SentBatch>()
+  private readonly heldUp = new Map<Slot, BatchSender>()
   private onEnd: (() => void) | undefined
   private writer: FrameWriter | undefined
   private partialAnswer: Buffer | undefined
@@ -62,7 +63,10 @@ export class ProduceSocket implements BatchSocket {
   /** Call `flush` after the last batch. */
   send(sender: BatchSender, slot: Slot, batch: ProduceBatch, acks: number, sentAtMs: number): boolean {
     const sizeBytes = batch.bytes!.length
-    if (this.isWaiting && this.inFlightBytes + sizeBytes > this.limits.maxInFlightBytes) return false
+    if (this.isWaiting && this.inFlightBytes + sizeBytes > this.limits.maxInFlightBytes) {
+      this.heldUp.set(slot, sender)
+      return false
+    }
     const id = (this.lastId = (this.lastId + 1) >>> 0)
     const writer = (this.writer ??= this.spareWriters.pop() ?? new FrameWriter())
     writeProduceRequest(writer.begin(Api.Produce, 0, id), { partitionId: slot.partitionId, acks, batch: batch.bytes! })
@@ -89,6 +93,8 @@ export class ProduceSocket implements BatchSocket {
     const end = bytes.length - (bytes.length % answerBytes)
     this.partialAnswer = end === bytes.length ? undefined : bytes.subarray(end)
     if (end === 0) return
+    // They go before the slots that these answers activate, which would otherwise take all the room again.
+    if (this.heldUp.size > 0) this.resume()
     try {
       readFrame(bytes.subarray(0, end), ({ api, flags, correlationId }, body) => {
         const { baseOffset } = readProduceResponse(body)
@@ -117,7 +123,16 @@ export class ProduceSocket implements BatchSocket {
       if (error === undefined) sent.slot.producer.disconnected(ended)
       else sent.sender.refused(sent.slot, sent.batch, error.retriable ? error : ended)
     }
-    for (const sender of new Set(unanswered.map((sent) => sent.sender))) sender.reconnected()
+    for (const { slot, sender } of unanswered) this.heldUp.set(slot, sender)
+    this.resume()
+  }
+
+  private resume(): void {
+    for (const [slot, sender] of this.heldUp) {
+      sender.activate(slot)
+      sender.schedulePump()
+    }
+    this.heldUp.clear()
   }
 }
 

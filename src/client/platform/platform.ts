@@ -143,7 +143,7 @@ export interface ProduceSocketHome extends Pick<SocketRequest, 'url' | 'tls'> {
 }
 
 export interface BatchSocket {
-  /** Marks the batch as sent, or returns false if the socket can't take it now. */
+  /** Marks the batch as sent, or returns false and activates the slot when there is room. */
   send(sender: BatchSender, slot: Slot, batch: ProduceBatch, acks: number, nowMs: number): boolean
 }
 

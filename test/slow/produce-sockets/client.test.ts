@@ -14,7 +14,14 @@ import { seedOfRun, withSeedAsync } from '../../../bench/support/random.js'
 import { BrokerProcess } from '../../chaos/broker-process.js'
 import { Authority } from '../../support/certificates.js'
 import { KafkaFixture, metricAt } from '../../support/kafka-fixture.js'
-import { BusyProducer, exits, hasProduceSockets, socketBatches, withOffer } from '../../support/produce-sockets.js'
+import {
+  BusyProducer,
+  exits,
+  hasProduceSockets,
+  openByHand,
+  socketBatches,
+  withOffer,
+} from '../../support/produce-sockets.js'
 import { rollBack } from '../../support/roll-back.js'
 import { TcpProxy } from '../../support/tcp-proxy.js'
 import { until } from '../../support/until.js'
@@ -105,6 +112,39 @@ describe('a client with produce sockets', () => {
     await expectAllStored({ client, busy })
     await rises(fixture, socketBatches)
     await expectAllStored({ client, busy: later })
+  })
+
+  it("doesn't keep a broker from stopping while a socket is quiet", async () => {
+    const { broker } = await start()
+    const admin = await connect(broker.url)
+    await admin.admin().createTopic({ name: 'busy' })
+    await admin.close()
+    const { client, offer } = await withOffer({ server: broker.url }, 'busy')
+    const { socket } = await openByHand(broker.port, offer)
+    cleanUps.push(
+      () => socket.destroy(),
+      () => client.close(),
+    )
+    // This client wouldn't answer the shard's end of the socket either.
+    socket.allowHalfOpen = true
+    let isStopped = false
+    void broker.close().then(() => (isStopped = true))
+    await until('the broker has stopped', () => isStopped)
+    await until('the socket has ended', () => socket.readableEnded)
+  })
+
+  it('sends to one shard while the socket to another is full', async () => {
+    const fixture = await start({ shards: 2, journalMemoryBytes: 16 << 20, maxInFlightBytesPerConnection: 1 << 20 })
+    const proxy = await TcpProxy.start(fixture.broker.port, (number) => (number === 1 ? faults['falls silent'] : {}))
+    cleanUps.push(() => proxy.stop())
+    const { client, busy } = await keepBusy({ server: proxy.address, requestTimeoutMs: 600_000 })
+    cleanUps.push(() => proxy.cutAll())
+    await client.admin().createTopic({ name: 'other' })
+    await busy.producer.send({ topic: 'other', value: 'first' })
+    await until('the socket is silent', () => proxy.faultCount > 0 && client.connection.isWaiting)
+    for (let count = 0; count < 2; count++) busy.producer.write({ topic: 'busy', value: Buffer.alloc(1_000_000) })
+    expect((await busy.producer.send({ topic: 'other', value: 'second' })).offset).to.equal(1)
+    expect(await fixture.metric(exits('idle')), 'it waited until the broker gave up on the socket').to.equal(0)
   })
 
   it('gets none for batches that it could not repeat', async () => {

@@ -28,8 +28,7 @@ import type { ShardSocket, ShardSockets } from './shard-sockets.js'
 import { SocketTurns } from './socket-turns.js'
 
 const produceKind = kindOf(Api.Produce)
-/** Limits draining, so that a partition without a majority doesn't hold up the others. It limits closing too. */
-const endingMs = 1000
+const closingMs = 1000
 
 export class ProduceSocket implements ShardSocket, ProduceOwner {
   readonly account: Account
@@ -158,26 +157,25 @@ export class ProduceSocket implements ShardSocket, ProduceOwner {
   }
 
   review(): void {
-    const isLate = this.phase !== 'serving' && performance.now() > this.deadlineMs
     this.board.report(this.usage, this.reader.sizeBytes, this.inFlightCount)
-    if (isLate && this.phase !== 'draining') return this.close()
-    if (isLate) this.finish()
+    const hasDeadline = this.phase === 'opening' || this.phase === 'closing'
+    if (hasDeadline && performance.now() > this.deadlineMs) return this.close()
     if (this.board.state !== LoanState.open) this.drain('closed')
     if (this.phase !== 'opening') this.advance()
   }
 
+  /** Draining has no deadline: main might refuse the repeat of a batch that is then stored after all. */
   private drain(exit: ProduceSocketExit): false {
     if (this.phase !== 'serving') return false
     this.phase = 'draining'
     this.exit = exit
-    this.deadlineMs = performance.now() + endingMs
     return false
   }
 
   /** It reads on until the client closes, because unread bytes would reset the connection and lose the answers. */
   private finish(): void {
     this.phase = 'closing'
-    this.deadlineMs = performance.now() + endingMs
+    this.deadlineMs = performance.now() + closingMs
     this.socket.end()
   }
 

@@ -26,6 +26,7 @@ export interface ShardSocket {
   /** Sends the answers that are ready. */
   flush(): void
   review(nowMs: number): void
+  close(): void
 }
 
 export type SocketRings = Extract<ToBorrower, { kind: 'socketRings' }>
@@ -131,6 +132,11 @@ export class ShardSockets {
     for (const socket of this.borrowed) if (socket.frontEnd === frontEnd) socket.close()
   }
 
+  /** An open socket would keep the thread alive after its shard has ended. */
+  closeAll(): void {
+    for (const socket of this.sockets) socket.close()
+  }
+
   /** Sends the responses that are complete, and wakes the shards that have new batches. */
   pump(nowMs: number): void {
     if (this.isEmpty) return
@@ -145,7 +151,7 @@ export class ShardSockets {
     if (nowMs < this.nextReviewMs) return
     this.nextReviewMs = nowMs + reviewIntervalMs
     for (const socket of this.sockets) socket.review(nowMs)
-    this.metrics.writer.publish(Number.POSITIVE_INFINITY)
+    this.publish()
   }
 
   proxyFor(partitionId: number): ShardProxy {
@@ -165,8 +171,13 @@ export class ShardSockets {
     this.sockets.delete(socket)
     this.lastEnded.set(end.kind, socket)
     this.wake()
-    this.metrics.writer.publish(Number.POSITIVE_INFINITY)
+    this.publish()
     this.say(end)
+  }
+
+  private publish(): void {
+    this.metrics.setLevels(0, 0, this.budget.usedBytes)
+    this.metrics.writer.publish(Number.POSITIVE_INFINITY)
   }
 
   /** A client can repeat its request, so the log has the 1st, 2nd, 4th, 8th ... */

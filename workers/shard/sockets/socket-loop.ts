@@ -34,6 +34,7 @@ export class SocketLoop {
       })
     } finally {
       this.running = this.rung = undefined
+      this.thread.sockets!.closeAll()
       clearTimeout(this.timer)
       this.timerMs = Number.POSITIVE_INFINITY
       // A ring wakes one waiter, so a wait that stayed would take it from the sleeping thread.

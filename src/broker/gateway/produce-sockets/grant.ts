@@ -47,7 +47,7 @@ export class Grant {
   private readonly services: FrontEndServices
   private readonly board = new LoanBoard()
   /** One partition of each topic. */
-  private readonly samples: readonly number[]
+  readonly samples: readonly number[]
   private usefulMs = this.offeredMs
   private recentBytes = 0
 

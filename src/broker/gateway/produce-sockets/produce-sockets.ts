@@ -23,6 +23,8 @@ export type PassSocket = (shard: number, start: ProduceSocketStart) => Promise<P
 /** The state of one session for one shard. */
 interface Place {
   grant: Grant | undefined
+  /** The last grant's samples. A producer may write to its topics in turns. */
+  earlier: readonly number[]
   nextOfferMs: number
   pauseMs: number
 }
@@ -107,7 +109,7 @@ export class ProduceSockets {
   private widen(grant: Grant, { suitedBytes, partitionIds }: Load): void {
     const { session, shard, terms } = grant
     if (suitedBytes < busyBytes || grant.tag !== undefined) return
-    const wider = this.partitionsByTopic(session, shard, [...terms.partitionIds, ...partitionIds]).flat()
+    const wider = this.partitionsByTopic(session, shard, [...grant.samples, ...partitionIds]).flat()
     if (wider.some((id) => partitionIds.has(id) && !terms.partitionIds.has(id))) this.recall(grant, 'changed')
   }
 
@@ -116,12 +118,14 @@ export class ProduceSockets {
     if (load.suitedBytes < busyBytes) return 'batch'
     const isFull = this.countsByShard[shard]! >= this.services.context.config.maxSocketsPerShard
     if (isFull || this.grants.size >= this.spareDescriptors() || !this.arrivals.isSupported) return 'limit'
-    const byTopic = this.partitionsByTopic(session, shard, load.partitionIds)
-    if (byTopic.length === 0) return 'admission'
+    const place = this.placeOf(session, shard)
+    const byTopic = this.partitionsByTopic(session, shard, [...load.partitionIds, ...place.earlier])
+    if (!byTopic.flat().some((id) => load.partitionIds.has(id))) return 'admission'
     const grant = new Grant(this.services, session, shard, byTopic)
     const tag = this.arrivals.expect(session.remoteAddress, (...socket) => void this.arrived(grant, ...socket))
     grant.tag = tag
-    this.placeOf(session, shard).grant = grant
+    place.grant = grant
+    place.earlier = grant.samples
     this.grants.add(grant)
     this.countsByShard[shard]!++
     const { secret, partitionIds, limits } = grant.terms
@@ -175,7 +179,7 @@ export class ProduceSockets {
 
   private placeOf(session: BinarySession, shard: number): Place {
     const byShard = this.places.get(session) ?? new Map<number, Place>()
-    const place = byShard.get(shard) ?? { grant: undefined, nextOfferMs: 0, pauseMs: firstPauseMs }
+    const place = byShard.get(shard) ?? { grant: undefined, earlier: [], nextOfferMs: 0, pauseMs: firstPauseMs }
     this.places.set(session, byShard.set(shard, place))
     return place
   }
