@@ -93,6 +93,12 @@ export const floods: Readonly<Record<string, Flood>> = {
     depth: 16,
     open: (team, topic) => kafkaProducer(team, topic, batchOf(10_000, 10)),
   },
+  lent: {
+    title: "Kafka's producers on a shard's thread",
+    connections: 4,
+    depth: 16,
+    open: (team, topic) => kafkaProducer(team, topic, batchOf(150, 100)),
+  },
   gzip: {
     title: 'batches that unpack to 4 MB',
     connections: 20,

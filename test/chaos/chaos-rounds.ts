@@ -30,7 +30,9 @@ export interface RoundsOptions {
 }
 
 const diskModule = fileURLToPath(new URL('../support/power-cut-disk.js', import.meta.url))
-const shardCounts = [3, 1, 2]
+const shardCounts = [3, 1, 2, 4]
+/** Only `ws` gives busy producers to the shards. */
+const frontEnds = ['auto', 'ws', 'ws']
 
 export interface RoundsFigures extends WorkloadFigures {
   rounds: number
@@ -152,6 +154,7 @@ class Rounds {
         dataFolder: this.dataFolder,
         port: this.port,
         shards,
+        frontEnd: frontEnds[this.round % frontEnds.length],
         journalMemoryBytes: 4 << 20,
         retentionCheckIntervalMs: 200,
         ...(cutsPower ? { diskModule } : {}),

@@ -22,22 +22,25 @@ const patterns = differences.flatMap(({ lines = [] }) => lines)
 
 describe('the answers of Kafka and of StreamBus', () => {
   let kafka: RealKafka
-  let brokers: KafkaBrokers
+  /** With the produce lane, and without. */
+  const brokers: KafkaBrokers[] = []
 
   before(async function () {
     skipWithout(this, 'java', 'mvn')
-    brokers = await oneBroker({ brokerId: 1, journalMemoryBytes: 64 << 20 })
+    for (const produceLane of [true, false]) {
+      brokers.push(await oneBroker({ brokerId: 1, journalMemoryBytes: 64 << 20, produceLane }))
+    }
     kafka = await RealKafka.start({ properties: () => properties })
   })
 
-  after(() => Promise.all([brokers?.close(), kafka?.close()]))
+  after(() => Promise.all([...brokers, kafka].map((one) => one?.close())))
 
   async function compare(round: Round, [name, script]: [string, Script]): Promise<string[]> {
-    const [theirs, ours] = await Promise.all([
+    const [theirs, ...ours] = await Promise.all([
       play({ address: kafka.bootstrap, appliesLater: true }, round, name, script),
-      play({ address: brokers.bootstrap, appliesLater: false }, round, name, script),
+      ...brokers.map(({ bootstrap }) => play({ address: bootstrap, appliesLater: false }, round, name, script)),
     ])
-    return differencesOf(theirs, ours).map((line) => `${name}: ${line}`)
+    return ours.flatMap((one) => differencesOf(theirs, one)).map((line) => `${name}: ${line}`)
   }
 
   /** Returns the differences, all of which the table has. */

@@ -7,7 +7,7 @@ import { runRounds } from '../chaos/chaos-rounds.js'
 import { Random, seedOfRun } from '../../bench/support/random.js'
 
 describe('a broker that is killed', () => {
-  it('loses nothing acknowledged over kills with 3, 1 and 2 shards, starts included', async () => {
+  it('loses nothing acknowledged over kills with 1 to 4 shards, starts included', async () => {
     await runRounds({ rounds: 3, random: new Random(seedOfRun()), cutsPower: false, lifeMs: 500 })
   })
 })
