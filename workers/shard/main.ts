@@ -40,6 +40,8 @@ async function run(thread: ShardThread): Promise<void> {
 }
 
 try {
+  // Node.js puts these globals behind getters, and each turn uses them many times.
+  Object.defineProperties(globalThis, { performance: { value: performance }, Buffer: { value: Buffer } })
   installNativeCrc32c()
   setNativeCopy(Buffer.prototype)
   const { peerRings } = settings

@@ -85,7 +85,7 @@ export interface LoanEnd<Rest = unknown> {
 }
 
 export const LoanState = { open: 0, recalled: 1, closed: 2 } as const
-const counters = ['receivedBytes', 'sentBytes', 'writtenRecords', 'timeUs'] as const
+const counters = ['receivedBytes', 'sentBytes', 'writtenRecords', 'timeUs', 'waitedBytes'] as const
 export type LoanUsage = Record<(typeof counters)[number], number>
 type ByteCounts = Pick<LoanUsage, 'receivedBytes' | 'sentBytes'>
 const stateIndex = 0
@@ -144,7 +144,8 @@ export class LoanBoard {
     return { receivedBytes, sentBytes }
   }
 
-  private take(name: keyof LoanUsage): number {
+  /** Returns what was reported since the last call. */
+  take(name: keyof LoanUsage): number {
     return Number(Atomics.exchange(this.counts, counters.indexOf(name), 0n))
   }
 }

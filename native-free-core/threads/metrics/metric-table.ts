@@ -54,7 +54,7 @@ export const kafkaCloseLabels = ['protocol', 'memory', 'timeout', 'access', 'err
 export const laneThreadLabels = ['listener', 'shard'] as const
 export const laneExitLabels = ['admission', 'transaction', 'acks', 'size', 'clientId', 'format'] as const
 export const produceSocketExitLabels = [
-  'batch', 'refused', 'admission', 'quota', 'watched', 'limit', 'unopened', 'changed', 'idle', 'closed',
+  'batch', 'refused', 'admission', 'quota', 'contention', 'watched', 'limit', 'unopened', 'changed', 'idle', 'closed',
 ] as const
 export const stepLabels = ['frame', 'request', 'kafka', 'fanOut', 'records', 'filter', 'keys', 'other'] as const
 export const syncTaskLabels = ['file', 'folder', 'publish', 'fill'] as const

@@ -157,7 +157,7 @@ export class BinarySession extends Session {
     const error = produce.append(this.services, this, batch)
     if (error !== undefined && batch.acks !== 0) this.answerError(produceApi, correlationId, error, startedMs)
     // No client of an earlier protocol version opens a produce socket.
-    if (error === undefined && this.readsReasons) this.context.produceSockets?.count(this, batch)
+    if (error === undefined) this.context.produceSockets?.count(this, batch, this.readsReasons)
   }
 
   protected answerProduce(outcome: ProduceOutcome): void {

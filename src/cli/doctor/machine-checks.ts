@@ -4,7 +4,7 @@
  */
 import { type BrokerConfig, memoryBoundBytes } from '#core/base/config/broker-config.js'
 import { isLoopbackAddress } from '#core/frontend/auth/addresses.js'
-import { exposureOf, whyPreferWs } from '#src/broker/gateway/front-end-rule.js'
+import { exposureOf, wantedFrontEnd, whyPreferWs } from '#src/broker/gateway/front-end-rule.js'
 import { bytesText, countText } from '#core/base/text/quantities.js'
 import { fail, type Finding, ok, warn } from './finding.js'
 import type { Probes } from './probes.js'
@@ -24,7 +24,7 @@ export function nodeCheck({ nodeVersion }: Probes): Finding {
 }
 
 export function frontEndCheck(probes: Probes, config: BrokerConfig): Finding {
-  const { frontEnd } = config
+  const frontEnd = wantedFrontEnd(config)
   if (frontEnd === 'ws') return ok('front end', 'ws, as configured')
   const whyWs = frontEnd === 'auto' ? whyPreferWs(exposureOf(config)) : undefined
   if (whyWs !== undefined) return ok('front end', `ws, because ${whyWs}`)

@@ -140,6 +140,19 @@ describe('the terms of a produce socket', () => {
     expect(await fixture.metric(socketBatches)).to.equal(batches + ids.length)
   })
 
+  it('end while two users write more than the shard takes', async () => {
+    const { socket } = await open()
+    const before = await fixture.metric(exits('contention'))
+    const other = await connect({ server: fixture.broker.url, token: rootToken })
+    const producers = [client.producer(), other.producer()]
+    const records = Array.from({ length: 10 }, () => ({ topic, partition: 0, value: Buffer.alloc(900_000) }))
+    await until('the socket has ended for that', async () => {
+      await Promise.all(producers.map((producer) => producer.sendBatch(records)))
+      return socket.destroyed && (await fixture.metric(exits('contention'))) > before
+    }).finally(() => other.close())
+    expect(await fixture.metric(exits('idle'))).to.equal(0)
+  })
+
   it('allow no more than maxSocketsPerShard', async () => {
     await open()
     const before = await fixture.metric(exits('limit'))

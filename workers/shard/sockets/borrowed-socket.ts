@@ -40,7 +40,7 @@ export class BorrowedSocket extends SentBatches implements ShardSocket, Response
   private readonly verdicts = new Verdicts()
   private readonly responses: LaneResponse[] = []
   private readonly refusedStarts: RefusedStart[] = []
-  private readonly usage: LoanUsage = { receivedBytes: 0, sentBytes: 0, writtenRecords: 0, timeUs: 0 }
+  private readonly usage: LoanUsage = { receivedBytes: 0, sentBytes: 0, writtenRecords: 0, timeUs: 0, waitedBytes: 0 }
   private phase: 'serving' | 'returning' | 'ended' = 'serving'
   private lastRequestMs: number
   private isFlushDue = false

@@ -39,7 +39,7 @@ export class ProduceSocket implements ShardSocket, ProduceOwner {
   private readonly reader: ProduceReader
   private readonly turns: SocketTurns
   private readonly answers = new FrameWriter(512)
-  private readonly usage: LoanUsage = { receivedBytes: 0, sentBytes: 0, writtenRecords: 0, timeUs: 0 }
+  private readonly usage: LoanUsage = { receivedBytes: 0, sentBytes: 0, writtenRecords: 0, timeUs: 0, waitedBytes: 0 }
   private socket: Socket
   private phase: 'opening' | 'serving' | 'draining' | 'closing' | 'ended' = 'opening'
   private deadlineMs = performance.now() + openingMs
@@ -110,6 +110,7 @@ export class ProduceSocket implements ShardSocket, ProduceOwner {
       this.inFlightBytes += batch.length
       host.inFlightBytes += batch.length
       this.usage.writtenRecords += recordsIn(batch)
+      if (host.isWaiting(this)) this.usage.waitedBytes += batch.length
       host.turns.reserve(batch.length * receiveMsPerByte)
       host.nativeMetrics.tookFromProduceSocket(reader.skip())
     }

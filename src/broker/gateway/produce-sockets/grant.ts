@@ -16,6 +16,7 @@ import {
   type ProduceSocketTerms,
 } from '#core/threads/mailbox/socket-loans.js'
 import type { BinarySession } from '../binary-session.js'
+import type { Contention } from './contention.js'
 
 /** A socket that carries less than this makes room for another. */
 const usefulBytes = 64 * 1024
@@ -87,9 +88,10 @@ export class Grant {
   }
 
   /** Counts the shard's work for the session. */
-  count(nowMs: number): void {
+  count(nowMs: number, contention: Contention): void {
     const { session } = this
     const { receivedBytes } = this.board.moveUsage(session.traffic, session.account.meter)
+    contention.wrote(session.account.name, receivedBytes, this.board.take('waitedBytes'))
     if (receivedBytes > 0) session.lastReceivedMs = nowMs
     this.recentBytes += receivedBytes
     if (this.recentBytes < usefulBytes) return

@@ -14,6 +14,7 @@ import type { BinarySession } from '../binary-session.js'
 import type { TlsMaterial } from '../transport.js'
 import { clientRule, secureContextOf } from '../ws-server.js'
 import { Arrivals } from './arrivals.js'
+import { Contention } from './contention.js'
 import { admits, Grant, obstacleOf } from './grant.js'
 import { busyBytes, type Load, ProducerLoads, reviewIntervalMs } from './producer-loads.js'
 
@@ -45,6 +46,7 @@ export class ProduceSockets {
   private readonly loads = new ProducerLoads<BinarySession>()
   private readonly grants = new Set<Grant>()
   private readonly countsByShard: number[]
+  private readonly contentions: readonly Contention[]
   private readonly places = new WeakMap<object, Map<number, Place>>()
   private timer: NodeJS.Timeout | undefined
 
@@ -53,11 +55,16 @@ export class ProduceSockets {
     this.pass = pass
     this.spareDescriptors = spareDescriptors
     this.countsByShard = services.context.router.proxies.map(() => 0)
+    this.contentions = this.countsByShard.map(() => new Contention())
   }
 
   /** Call it for each batch that main has admitted. */
-  count(session: BinarySession, batch: ProducedBatch): void {
-    this.loads.add(session, this.services.context.router.shardNumberOf(batch.partitionId), batch)
+  count(session: BinarySession, batch: ProducedBatch, mayOffer: boolean): void {
+    const { router } = this.services.context
+    const shard = router.shardNumberOf(batch.partitionId)
+    const waitedBytes = router.proxies[shard]!.hasWaiting ? batch.length : 0
+    this.contentions[shard]!.wrote(session.account.name, batch.length, waitedBytes)
+    if (mayOffer) this.loads.add(session, shard, batch)
     this.timer ??= setInterval(() => this.review(), reviewIntervalMs).unref()
   }
 
@@ -77,8 +84,12 @@ export class ProduceSockets {
 
   private checkGrant(grant: Grant): void {
     const isUnused = grant.tag !== undefined && performance.now() - grant.offeredMs > openingMs
-    const exit = isUnused ? 'unopened' : grant.breach()
+    const exit = isUnused ? 'unopened' : (grant.breach() ?? this.contentionFor(grant.shard))
     if (exit !== undefined) this.recall(grant, exit)
+  }
+
+  private contentionFor(shard: number): ProduceSocketExit | undefined {
+    return this.contentions[shard]!.isOn ? 'contention' : undefined
   }
 
   private recall(grant: Grant, exit: ProduceSocketExit): void {
@@ -90,14 +101,15 @@ export class ProduceSockets {
 
   private review(): void {
     const nowMs = performance.now()
-    for (const grant of this.grants) grant.count(nowMs)
+    for (const grant of this.grants) grant.count(nowMs, this.contentions[grant.shard]!)
+    for (const contention of this.contentions) contention.review(nowMs)
     this.checkAll()
     this.loads.review((session, shard, load) => {
       const place = this.placeOf(session, shard)
       if (nowMs < place.nextOfferMs) return
       place.nextOfferMs = nowMs + firstPauseMs
       if (place.grant !== undefined) return this.widen(place.grant, load)
-      const exit = obstacleOf(this.services, session) ?? this.offer(session, shard, load)
+      const exit = obstacleOf(this.services, session) ?? this.contentionFor(shard) ?? this.offer(session, shard, load)
       if (exit !== undefined) this.countExit(exit)
     })
     if (this.grants.size > 0 || !this.loads.isEmpty) return
@@ -167,7 +179,7 @@ export class ProduceSockets {
   private ended(grant: Grant, exit: ProduceSocketExit): void {
     const nowMs = performance.now()
     const place = this.placeOf(grant.session, grant.shard)
-    grant.count(nowMs)
+    grant.count(nowMs, this.contentions[grant.shard]!)
     this.grants.delete(grant)
     this.countsByShard[grant.shard]!--
     this.countExit(exit)
