@@ -51,7 +51,7 @@ export class KafkaThread extends FrontEndThread<KafkaConnection, KafkaCluster, K
     })
     this.settings = settings
     this.bufferBudget = new BufferBudget(config, this.services, this.connections.all)
-    this.watch = new PartitionWatch(this.router)
+    this.watch = new PartitionWatch(this.router, () => this.image())
     this.lender = new SocketLender(this, main)
     this.servers = new Servers({
       host: config.host,

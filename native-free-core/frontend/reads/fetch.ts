@@ -33,7 +33,7 @@ import { type AbortedRange, emptyAborted } from '#core/storage/transactions/abor
 import type { Block, BlockPool } from '#core/base/bytes/block-pool.js'
 import type { FrontEndMetrics } from '../figures/front-end-metrics.js'
 import { KnownEnds } from '../groups/known-ends.js'
-import { type ColdRead, coldReadBytes, type ReadProxy } from './read-proxy.js'
+import type { ColdRead, ReadProxy } from './read-proxy.js'
 import type { ReplyHandler, ShardProxy } from '../shards/shard-proxy.js'
 import { brokerSender, type Sender } from '../shards/sender.js'
 import { WaitingFetches } from './waiting-fetches.js'
@@ -83,6 +83,8 @@ export interface FetchOptions {
   readonly keepsAborted?: boolean
   /** After this time without its chunk from the archive, the fetch ends empty. By default it waits, and then fails. */
   readonly archiveWaitMs?: number
+  /** The most that is read from a segment. The default is 1 MiB. */
+  readonly maxColdBytes?: number | undefined
   /** See FetchFlag.local. */
   readonly isLocal?: boolean
 }
@@ -123,6 +125,7 @@ const feedTurnMs = 250
 const clientTurnMs = 1000
 /** Copying and sending an answer of this size waits for its account's turn, so that other replies can pass it. */
 const largeAnswerBytes = 64 * 1024
+const usualColdBytes = 1 << 20
 const unknownTopicId = errorTable.UNKNOWN_TOPIC_ID.code
 const throttled = errorTable.THROTTLING_QUOTA_EXCEEDED.code
 const fullReserve = ringFrameBytes(fetchReplyReserveBytes)
@@ -168,6 +171,10 @@ export class Fetch implements ReplyHandler, ColdRead {
     this.sender = options.client ?? options.sender ?? brokerSender
     this.sink = sink
     this.deadlineMs = nowMs + options.maxWaitMs
+  }
+
+  get coldBytes(): number {
+    return Math.min(this.maxBytes, this.options.maxColdBytes ?? usualColdBytes)
   }
 
   onReply(replies: RingConsumer): void {
@@ -432,7 +439,7 @@ export class FetchService {
     if (hasAborted && fetch.mode === 'probe') return this.send(fetch, 'now')
     fetch.endOffset = view.getFloat64(at + FetchColdReply.endOffsetAt, true)
     fetch.aborted = abortedIn(view, at, FetchColdReply.pathAt + view.getUint32(at + FetchColdReply.pathLengthAt, true))
-    if (!fetch.sink.canTake(Math.min(fetch.maxBytes, coldReadBytes))) return fetch.sink.keepBack(fetch)
+    if (!fetch.sink.canTake(fetch.coldBytes)) return fetch.sink.keepBack(fetch)
     this.reads.read(fetch)
   }
 

@@ -32,7 +32,8 @@ export interface ColdRead {
   readonly offset: number
   /** Nothing from this offset on is read, even if the file holds it. */
   readonly endOffset: number
-  readonly maxBytes: number
+  /** The read returns about this much, or one batch. */
+  readonly coldBytes: number
   /** Nobody waits for it any more. */
   readonly isCancelled: boolean
   /**
@@ -48,8 +49,6 @@ export interface ReadRings {
   readonly doorbell: SharedArrayBuffer
 }
 
-/** One read returns about this much, or one batch. */
-export const coldReadBytes = 1 << 20
 const maxReadsInRing = 16
 /** Small answers share a turn of the event loop up to this size. A turn for each makes a get by key a fifth slower. */
 const turnBytes = 128 * 1024
@@ -128,7 +127,7 @@ export class ReadProxy implements ReplySource {
     view.setUint32(at + requestIdAt, 0, true)
     view.setUint32(at + partitionIdAt, read.partitionId, true)
     const largest = largestBodyBytes(replies.bytes.length) - ColdReadReply.bytesAt
-    view.setUint32(at + ColdReadRequest.maxBytesAt, Math.min(read.maxBytes, coldReadBytes, largest), true)
+    view.setUint32(at + ColdReadRequest.maxBytesAt, Math.min(read.coldBytes, largest), true)
     view.setUint32(at + ColdReadRequest.pathLengthAt, path.length, true)
     view.setFloat64(at + ColdReadRequest.limitAt, read.limit, true)
     view.setFloat64(at + ColdReadRequest.offsetAt, read.offset, true)

@@ -273,6 +273,12 @@ export class ShardProxy {
     this.window.review(this.placingMs)
   }
 
+  /** Whether the shard is between turns, has taken every request, and all its replies have been read. */
+  get isAtRest(): boolean {
+    // The order matters, because the shard may be running.
+    return !this.hasWaiting && this.requests.isEmpty() && this.doorbell.isParked && this.replies.isEmpty()
+  }
+
   hasReplies(): boolean {
     return !this.replies.isEmpty()
   }

@@ -161,9 +161,9 @@ describe("Kafka's consumers", () => {
     const offsetsIn = (answer: Parameters<typeof valuesOf>[0]) => valuesOf(answer).map((text) => Number.parseInt(text))
     const fetchAt = async (topic: string, offset: number, maxBytes = 450_000) =>
       (await reader.fetch(topic, [offset], { maxBytes }))[0]!
-    const fill = async (topic: string, count: number) => {
-      await writer.createTopic(topic)
-      for (let offset = 0; offset < count; offset++) await writer.produce(topic, batchOf([valueAt(offset)]))
+    const fill = async (topic: string, count: number, client = writer) => {
+      await client.createTopic(topic)
+      for (let offset = 0; offset < count; offset++) await client.produce(topic, batchOf([valueAt(offset)]))
     }
     before(() => fill('lag', batchCount))
 
@@ -176,6 +176,63 @@ describe("Kafka's consumers", () => {
         expect(offsetsIn(await fetchAt('lag', offset))).to.deep.equal([offset, offset + 1])
       }
       expect((await readBytes()) - before, 'no batch is read twice').to.be.below(batchCount * 201_000)
+    })
+
+    it('get several responses from one read', async () => {
+      // Metrics appear with a delay, so the reads of other tests must not count.
+      const own = await KafkaFixture.start({ journalMemoryBytes: 4 << 20 })
+      try {
+        const client = await own.connect()
+        await fill('lag', batchCount, client)
+        for (let offset = 0; offset < 9; offset++) {
+          expect((await client.fetch('lag', [offset], { maxBytes: 250_000 })).map(offsetsIn)).to.deep.equal([[offset]])
+        }
+        await until(async () => (await own.metric('cold_read_bytes_total')) > 9 * 200_000)
+        expect(await own.metric('cold_reads_total'), 'of 1, 1, 4 and 4 batches').to.equal(4)
+      } finally {
+        await own.broker.close()
+      }
+    })
+
+    it('hear of new records, a new start and a deletion while they use up a read', async () => {
+      await fill('changing', 12)
+      for (const offset of [0, 1, 2]) await fetchAt('changing', offset, 250_000)
+      await writer.produce('changing', batchOf(['new']))
+      expect((await fetchAt('changing', 3, 250_000)).highWatermark).to.equal(13)
+      await writer.ask('DeleteRecords', {
+        topics: [{ name: 'changing', partitions: [{ partitionIndex: 0, offset: 5 }] }],
+      })
+      const trimmed = await fetchAt('changing', 4, 250_000)
+      expect([errorNameOf(trimmed.errorCode), valuesOf(trimmed)]).to.deep.equal(['OFFSET_OUT_OF_RANGE', []])
+      await writer.ask('DeleteTopics', { topics: [{ name: 'changing', topicId: zeroUuid }] })
+      expect(errorNameOf((await fetchAt('changing', 4)).errorCode)).to.equal('UNKNOWN_TOPIC_OR_PARTITION')
+    })
+
+    it("get another partition's new record in the next response", async () => {
+      await writer.createTopic('mixed', 2)
+      for (let offset = 0; offset < 8; offset++) await writer.produce('mixed', batchOf([valueAt(offset)]))
+      const fetchBoth = (offset: number) => reader.fetch('mixed', [offset, 0], { maxBytes: 250_000 })
+      for (const offset of [0, 1, 2]) await fetchBoth(offset)
+      await writer.produce('mixed', batchOf(['0']), 1)
+      expect((await fetchBoth(3)).map(offsetsIn)).to.deep.equal([[3], [0]])
+    })
+
+    it('get every batch of several partitions in order, within limits that keep changing', async () => {
+      const random = new Random(56)
+      const count = 150
+      await writer.createTopic('uneven', 3)
+      for (let index = 0; index < 3 * count; index++) {
+        await writer.produce('uneven', batchOf([String(index).padEnd(random.pick([9, 5000, 120_000]), '.')]), index % 3)
+      }
+      for (const offsets = [0, 0, 0]; Math.min(...offsets) < count; ) {
+        const maxBytes = random.pick([150_000, 300_000, 300_000, 1_500_000])
+        const answers = await reader.fetch('uneven', offsets, { maxBytes })
+        expect(answers.reduce((sum, { records }) => sum + records!.length, 0)).to.be.within(1, maxBytes)
+        for (const [partition, answer] of answers.entries()) {
+          expect(answer.records!.length).to.be.at.most(1 << 20)
+          for (const index of offsetsIn(answer)) expect(index).to.equal(3 * offsets[partition]!++ + partition)
+        }
+      }
     })
 
     it('get what they ask for after a seek', async () => {

@@ -108,6 +108,25 @@ describe("transactions in Kafka's protocol", () => {
     return new RawProducer(client, name).init(timeoutMs)
   }
 
+  it('lists the aborted transactions of each response to a consumer that lags, and stops at an open one', async () => {
+    const producer = await start('lagging')
+    for (let index = 0; index < 9; index++) {
+      await producer.write(12, 0, 'x'.repeat(140_000))
+      if (index < 8) await producer.end(5, index % 2 === 0)
+    }
+    const listed: number[][] = []
+    const fields = { isolationLevel: 1, maxBytes: 200_000, maxWaitMs: 0 }
+    for (let offset = 0; offset < 16; offset += 2) {
+      const [fetched] = await client.fetch('lagging', [offset], fields)
+      expect([fetched!.lastStableOffset, fetched!.highWatermark]).to.deep.equal([16, 17])
+      listed.push(fetched!.abortedTransactions!.map(({ firstOffset }) => firstOffset))
+    }
+    expect(listed).to.deep.equal([[], [2], [], [6], [], [10], [], [14]])
+    await client.fetch('lagging', [14], { ...fields, isolationLevel: 0 })
+    expect((await client.fetch('lagging', [16], fields))[0]!.records).to.have.length(0)
+    await producer.end(5, false)
+  })
+
   it('keeps transactions out of a topic that is being migrated, where a marker would take an offset', async () => {
     await client.createTopic('moving', 1, { migrating: 'true' })
     const producer = await new RawProducer(client, 'moving').init()

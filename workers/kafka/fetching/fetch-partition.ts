@@ -60,10 +60,14 @@ export class FetchPartitionState implements Watcher {
     return this.answer.errorCode === 0 && this.offset > this.answer.highWatermark
   }
 
+  /** Where this reader has to stop. */
+  get endOffset(): number {
+    return this.readsUncommitted ? this.answer.highWatermark : this.answer.lastStableOffset
+  }
+
   /** Returns what the client is likely to ask for next, or undefined if it has all records. */
-  rest(): FetchPartitionState | undefined {
-    const { answer, readsUncommitted, nextOffset, maxBytes } = this
-    const endOffset = readsUncommitted ? answer.highWatermark : answer.lastStableOffset
+  rest(maxBytes: number): FetchPartitionState | undefined {
+    const { answer, readsUncommitted, nextOffset, endOffset } = this
     if (answer.errorCode !== 0 || nextOffset >= endOffset) return undefined
     const asked = { partition: answer.partitionIndex, fetchOffset: nextOffset, partitionMaxBytes: maxBytes }
     const rest = new FetchPartitionState(this.partitionId, asked, readsUncommitted ? 0 : readCommitted, ignoreChange)
@@ -71,25 +75,9 @@ export class FetchPartitionState implements Watcher {
     return rest
   }
 
-  asksFor(read: FetchPartitionState): boolean {
-    const isSameReader = read.readsUncommitted === this.readsUncommitted && read.maxBytes <= this.maxBytes
-    return isSameReader && read.offset === this.offset && read.answer.errorCode === 0
-  }
-
-  takeRecordsOf({ answer, nextOffset, recordCount }: FetchPartitionState): void {
-    const own = this.answer
-    own.records = answer.records
-    own.abortedTransactions = answer.abortedTransactions
-    // The read may have ended after the survey.
-    own.highWatermark = Math.max(own.highWatermark, answer.highWatermark)
-    own.lastStableOffset = Math.max(own.lastStableOffset, answer.lastStableOffset)
-    this.nextOffset = nextOffset
-    this.recordCount = recordCount
-  }
-
-  surveyed(end: PartitionEnd): void {
+  surveyed(end: PartitionEnd, availableBytes = end.availableBytes): void {
     this.learn(end)
-    this.surveyedBytes = end.availableBytes
+    this.surveyedBytes = this.availableBytes = availableBytes
   }
 
   private learn({ code, highWatermark, lastStableOffset, logStartOffset, availableBytes }: PartitionEnd): void {
@@ -101,8 +89,7 @@ export class FetchPartitionState implements Watcher {
 
   changed(end: PartitionEnd): void {
     this.learn(end)
-    const endOffset = this.readsUncommitted ? end.highWatermark : end.lastStableOffset
-    if (endOffset > this.offset) this.availableBytes = Number.POSITIVE_INFINITY
+    if (this.endOffset > this.offset) this.availableBytes = Number.POSITIVE_INFINITY
     this.onChange(this)
   }
 

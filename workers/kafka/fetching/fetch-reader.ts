@@ -12,15 +12,18 @@ import type { ListenerCall } from '../api.js'
 import { abortedIn, dropEmptyBatches, endOffsetOf } from './served-batches.js'
 import { usualReadBytes } from '../buffer-budget.js'
 import type { FetchPartitionState } from './fetch-partition.js'
+import type { PrefetchedBatches } from './prefetched-batches.js'
 
 /** Each read reserves 8 KiB of a reply ring. */
 const readsAtOnce = 128
 /** The response doesn't wait longer for the archive, so that its other partitions go on. */
 const archiveWaitMs = 200
 
-export interface ReadPlace extends Pick<ListenerCall, 'broker' | 'caller' | 'blocks'> {
-  /** Accounts for the memory of what was read. */
-  hold(sizeBytes: number): void
+/** Receives the batches in place of a response. */
+interface Prefetch {
+  /** The most that is read from a segment at once. */
+  readonly maxReadBytes: number
+  keep(read: FetchPartitionState, block: Block, aborted: readonly AbortedRange[]): void
 }
 
 export class FetchReader {
@@ -28,7 +31,8 @@ export class FetchReader {
   hasRecords = false
   hasEmptyBatches = false
   isFull = false
-  private readonly call: ReadPlace
+  private readonly call: ListenerCall
+  private readonly prefetch: Prefetch | undefined
   private readonly ready: readonly FetchPartitionState[]
   private readonly askedBytes: number
   /** The bytes read so far, plus those that the reads in progress may return. */
@@ -37,7 +41,8 @@ export class FetchReader {
   private runningCount = 0
   private onDone: (() => void) | undefined
 
-  constructor(call: ReadPlace, ready: readonly FetchPartitionState[], maxBytes: number) {
+  constructor(call: ListenerCall, ready: readonly FetchPartitionState[], maxBytes: number, prefetch?: Prefetch) {
+    this.prefetch = prefetch
     this.call = call
     this.ready = ready
     this.askedBytes = Math.max(1, maxBytes)
@@ -48,12 +53,12 @@ export class FetchReader {
     return Math.min(this.askedBytes, this.call.broker.bufferBudget.fetchBytes)
   }
 
-  run(): Promise<void> {
-    return new Promise((resolve) => {
-      this.onDone = resolve
-      this.advance()
-      this.call.broker.router.flushShards()
-    })
+  /** Returns undefined if everything had been read ahead. */
+  run(): Promise<void> | undefined {
+    this.advance()
+    if (this.runningCount === 0) return undefined
+    this.call.broker.router.flushShards()
+    return new Promise((resolve) => (this.onDone = resolve))
   }
 
   private advance(): void {
@@ -63,17 +68,32 @@ export class FetchReader {
       const leftBytes = this.maxBytes - this.plannedBytes
       // Wait for the reads in progress, which may need less than planned.
       if (leftBytes <= 0 || (leftBytes < wishedBytes && this.runningCount > 0)) break
-      this.read(wanted, Math.min(wishedBytes, leftBytes))
+      this.startedCount++
+      const batches = this.prefetch === undefined ? this.call.caller.readAhead.batchesFor(wanted) : undefined
+      if (batches === undefined) this.read(wanted, Math.min(wishedBytes, leftBytes))
+      else this.takePrefetched(wanted, batches, Math.min(wanted.maxBytes, leftBytes))
     }
     if (this.runningCount === 0) this.onDone?.()
   }
 
+  private takePrefetched(wanted: FetchPartitionState, batches: PrefetchedBatches, maxBytes: number): void {
+    const isFirst = this.startedCount === 1
+    const part = batches.take(
+      maxBytes,
+      (sizeBytes) => isFirst || this.hasSpaceFor(sizeBytes, this.plannedBytes, wanted),
+    )
+    if (part === undefined) return void (this.isFull = true)
+    // The read may have ended after the survey.
+    wanted.read(Math.max(wanted.endOffset, batches.endOffset), wanted.answer.logStartOffset)
+    this.answer(wanted, part, batches.aborted)
+    this.plannedBytes += part.end - part.start
+  }
+
   private read(wanted: FetchPartitionState, maxBytes: number): void {
     const { broker, caller } = this.call
-    const isFirst = this.startedCount++ === 0
+    const isFirst = this.startedCount === 1
     const finish = (sizeBytes: number): void => {
       this.plannedBytes += sizeBytes - maxBytes
-      this.call.hold(sizeBytes)
       this.runningCount--
       this.advance()
     }
@@ -118,6 +138,7 @@ export class FetchReader {
         readsUncommitted,
         keepsAborted: true,
         archiveWaitMs,
+        maxColdBytes: this.prefetch?.maxReadBytes,
       }
       broker.router.fetches.start(options, sink)
     }
@@ -134,25 +155,30 @@ export class FetchReader {
   }
 
   private take(wanted: FetchPartitionState, block: Block, aborted: readonly AbortedRange[]): number {
-    const { broker, blocks } = this.call
-    const { answer } = wanted
     dropEmptyBatches(block)
-    if (!wanted.readsUncommitted) answer.abortedTransactions = abortedIn(block, aborted)
-    const records = block.bytes.subarray(block.start, block.end)
-    wanted.recordCount = recordCountOf(block)
-    wanted.nextOffset = endOffsetOf(block)
+    const sizeBytes = block.end - block.start
+    if (this.prefetch !== undefined) this.prefetch.keep(wanted, block, aborted)
+    else {
+      this.answer(wanted, block, aborted)
+      if (sizeBytes >= uncopiedBytes) this.call.blocks.push(block)
+      else this.call.broker.router.blocks.release(block)
+    }
+    return sizeBytes
+  }
+
+  /** Small records are copied, so that they don't hold a whole block. */
+  private answer(wanted: FetchPartitionState, batches: Block, aborted: readonly AbortedRange[]): void {
+    const { answer } = wanted
+    if (!wanted.readsUncommitted) answer.abortedTransactions = abortedIn(batches, aborted)
+    const records = batches.bytes.subarray(batches.start, batches.end)
+    answer.records = records.length >= uncopiedBytes ? records : Buffer.from(records)
+    wanted.recordCount = recordCountOf(batches)
+    wanted.nextOffset = endOffsetOf(batches)
     if (wanted.recordCount > 0) this.hasRecords = true
     else {
       this.hasEmptyBatches = true
       wanted.offset = wanted.nextOffset
     }
-    if (records.length >= uncopiedBytes) {
-      answer.records = records
-      blocks.push(block)
-    } else {
-      answer.records = Buffer.from(records)
-      broker.router.blocks.release(block)
-    }
-    return records.length
+    this.call.caller.hold(records.length)
   }
 }

@@ -4,6 +4,7 @@
  * Runs on: Kafka worker. Touches: the shards' rings.
  */
 import { errorTable } from '#core/base/errors/error-table.js'
+import type { MetadataImage, PartitionPlace } from '#core/cluster/metadata/metadata-image.js'
 import type { Router } from '#core/frontend/router.js'
 import type { ShardProxy } from '#core/frontend/shards/shard-proxy.js'
 import {
@@ -38,8 +39,13 @@ const throttled = {
 export class PartitionWatch {
   private readonly router: Router
   private readonly watchers = new Map<number, Set<ChangeListener>>()
+  private readonly image: () => MetadataImage
+  /** What surveys found under the metadata of `imageVersion`, until the shard reports a change. */
+  private readonly ends = new Map<number, PartitionEnd>()
+  private imageVersion = -1
 
-  constructor(router: Router) {
+  constructor(router: Router, image: () => MetadataImage) {
+    this.image = image
     this.router = router
     for (const proxy of router.proxies) this.awaitChanges(proxy)
   }
@@ -55,15 +61,27 @@ export class PartitionWatch {
     if (all?.delete(watcher) === true && all.size === 0) this.watchers.delete(watcher.partitionId)
   }
 
+  /** Returns the offsets that a survey would find now, if they are known. Its `availableBytes` means nothing. */
+  unchangedEndOf(partitionId: number): PartitionEnd | undefined {
+    const image = this.image()
+    const place = image.version === this.imageVersion ? image.partitionById(partitionId) : undefined
+    if (place === undefined || !isFullyReported(place)) return undefined
+    // A shard acknowledges a change before it reports it.
+    return this.router.shardFor(partitionId).proxy.isAtRest ? this.ends.get(partitionId) : undefined
+  }
+
   /** Resolves when `surveyed` has been called on all. */
   survey(watchers: Iterable<Watcher>): Promise<unknown> {
     const { router } = this
+    const { version } = this.image()
+    if (version !== this.imageVersion) this.ends.clear()
+    this.imageVersion = version
     const byShard = router.proxies.map((): Watcher[] => [])
     for (const watcher of watchers) byShard[router.shardNumberOf(watcher.partitionId)]!.push(watcher)
     const answers: Promise<void>[] = []
     for (const [shard, all] of byShard.entries()) {
       for (let first = 0; first < all.length; first += maxSurveyed) {
-        answers.push(ask(router.proxies[shard]!, all.slice(first, first + maxSurveyed)))
+        answers.push(ask(router.proxies[shard]!, all.slice(first, first + maxSurveyed), this.ends))
       }
     }
     router.flushShards()
@@ -72,14 +90,22 @@ export class PartitionWatch {
 
   private awaitChanges(proxy: ShardProxy): void {
     const onReply = (replies: RingConsumer): void => {
-      for (const end of endsIn(replies)) for (const one of this.watchers.get(end.partitionId) ?? []) one.changed(end)
+      for (const end of endsIn(replies)) {
+        this.ends.delete(end.partitionId)
+        for (const one of this.watchers.get(end.partitionId) ?? []) one.changed(end)
+      }
       this.awaitChanges(proxy)
     }
     proxy.request(RequestType.awaitChanges, 0, 8, replyBytesFor(maxSurveyed), { onReply }, true, () => undefined)
   }
 }
 
-function ask(proxy: ShardProxy, watchers: readonly Watcher[]): Promise<void> {
+/** Shards report commits. A replica set, a move or the archive can change the lead or the log's start without one. */
+function isFullyReported({ topic, partition }: PartitionPlace): boolean {
+  return partition.setId === undefined && partition.move === undefined && topic.archive === undefined
+}
+
+function ask(proxy: ShardProxy, watchers: readonly Watcher[], known: Map<number, PartitionEnd>): Promise<void> {
   const { countAt, offsetsAt, offsetBytes, partitionIdAt, flagsAt } = UnreadRequest
   const fill = (view: DataView, start: number): void => {
     view.setUint32(start + countAt, watchers.length, true)
@@ -93,7 +119,12 @@ function ask(proxy: ShardProxy, watchers: readonly Watcher[]): Promise<void> {
   }
   return new Promise((resolve) => {
     const take = (ends: readonly PartitionEnd[]): void => {
-      for (let index = 0; index < ends.length; index++) watchers[index]!.surveyed(ends[index]!)
+      for (let index = 0; index < ends.length; index++) {
+        const end = ends[index]!
+        if (end.code === 0) known.set(end.partitionId, end)
+        else known.delete(end.partitionId)
+        watchers[index]!.surveyed(end)
+      }
       resolve()
     }
     const handler = { onReply: (replies: RingConsumer) => take(endsIn(replies)) }

@@ -29,6 +29,7 @@ export class Poll {
   /** The partitions that have changed since their last survey. */
   private readonly changed = new Set<FetchPartitionState>()
   private isOver = false
+  private isWatching = false
   private addMore: (() => void) | undefined
   private lastTopic: { readonly named: NamedTopic; readonly found: ReturnType<typeof findTopic> } | undefined
   private readonly onChange = (wanted: FetchPartitionState): void => {
@@ -59,7 +60,7 @@ export class Poll {
       wanted.answer.errorCode = partition
     } else {
       this.wanted.push(wanted)
-      this.call.broker.watch.add(wanted)
+      if (this.isWatching) this.call.broker.watch.add(wanted)
     }
     return wanted
   }
@@ -68,32 +69,33 @@ export class Poll {
   async run(addMore?: () => void): Promise<void> {
     const { call } = this
     const { broker, caller } = call
-    const { quota } = caller
+    const { quota, readAhead } = caller
     const pieceBytes = quota?.pieceBytes ?? Number.POSITIVE_INFINITY
     const request = pieceBytes < this.request.maxBytes ? { ...this.request, maxBytes: pieceBytes } : this.request
     const { principal } = caller
     const waitMs = Math.min(request.maxWaitMs, broker.config.maxFetchWaitMs)
     this.addMore = addMore
     this.isOver ||= waitMs <= 0 || (this.wanted.length === 0 && addMore === undefined)
-    const timer = this.isOver ? undefined : setTimeout(this.end, waitMs)
+    let timer: NodeJS.Timeout | undefined
     caller.onAbort = this.end
     let mayPause = false
     let ready: FetchPartitionState[]
     try {
-      for (;;) {
-        await this.awaitRecords(request.minBytes)
+      for (let isKnown = this.recallEnds(); ; isKnown = false) {
+        if (!this.isOver && (!isKnown || quota !== undefined)) timer ??= setTimeout(this.end, waitMs)
+        if (!isKnown) await this.awaitRecords(request.minBytes)
         // A lapsed login's rights are out of date. The client fetches again after it has logged in.
         const mayRead = (quota === undefined || (await this.awaitQuota(quota))) && !caller.login.hasLapsed
         if (caller.principal !== principal) this.refuseForbidden()
         ready = this.wanted.filter(({ hasRecords }) => hasRecords && mayRead)
-        if (ready.length === 0 || caller.isClosed || (await caller.readAhead.fill(call, ready, request))) break
-        const hold = (sizeBytes: number): void => caller.hold(sizeBytes)
-        const gathering = new FetchReader({ broker, caller, blocks: call.blocks, hold }, ready, request.maxBytes)
+        if (ready.length === 0 || caller.isClosed) break
+        if (readAhead.reading !== undefined) await readAhead.reading
+        readAhead.prepare(ready, request.minBytes)
+        const gathering = new FetchReader(call, ready, request.maxBytes)
         await gathering.run()
         mayPause = !gathering.hasRecords && (gathering.hasEmptyBatches || gathering.isFull)
         // Don't respond early for an empty batch at the end of a log: kafka-go would go back to offset 1.
         if (!mayPause || gathering.isFull || this.isOver) break
-        for (const one of this.wanted) broker.watch.add(one)
       }
     } finally {
       clearTimeout(timer)
@@ -107,8 +109,20 @@ export class Poll {
       caller.traffic.sentRecords += recordCount
     }
     if (sentBytes > 0) quota?.spend('consume', sentBytes)
-    caller.readAhead.start(call, ready, request.maxBytes)
+    readAhead.start(call, ready, sentBytes, request.maxBytes)
     if (mayPause && waitMs > 0) await delay(Math.min(waitMs, noRecordsPauseMs))
+  }
+
+  /** Returns true if the fetch needs no survey: all its partitions were read ahead, and none has changed. */
+  private recallEnds(): boolean {
+    const { broker, caller } = this.call
+    for (const wanted of this.wanted) {
+      const batches = caller.readAhead.batchesFor(wanted)
+      const end = batches && broker.watch.unchangedEndOf(wanted.partitionId)
+      if (end === undefined) return false
+      wanted.surveyed(end, batches!.leftBytes)
+    }
+    return this.has(this.request.minBytes)
   }
 
   /** Resolves with false if the fetch's time is up first. */
@@ -123,6 +137,8 @@ export class Poll {
   private async awaitRecords(minBytes: number): Promise<void> {
     const { watch } = this.call.broker
     this.changed.clear()
+    this.isWatching = true
+    for (const one of this.wanted) watch.add(one)
     try {
       await watch.survey(this.wanted)
       const beyond = this.wanted.filter(({ isBeyondEnd }) => isBeyondEnd)

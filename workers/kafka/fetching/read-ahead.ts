@@ -1,33 +1,35 @@
 /**
  * Reads a lagging consumer's next records while it works on the last ones. Kafka's Java client asks only when it has
- * used those up, so it would otherwise wait for every read.
+ * used those up, so it would otherwise wait for every read. One read serves several responses, because waking the shard
+ * and the read thread costs about as much as sending a megabyte.
  * Runs on: Kafka worker. Touches: what a FetchReader touches.
  *
- * Agreed records never change, so a read can't become wrong. The next fetch still checks rights, the lead and the log's
+ * Agreed records never change, so a read can't become wrong. Each fetch still checks rights, the lead and the log's
  * start, and takes only what matches its offsets and limits.
  */
-import type { Block } from '#core/base/bytes/block-pool.js'
+import { type Block, headroomBytes } from '#core/base/bytes/block-pool.js'
+import type { AbortedRange } from '#core/storage/transactions/aborted.js'
 import type { ListenerCall } from '../api.js'
 import type { FetchPartitionState } from './fetch-partition.js'
 import { FetchReader } from './fetch-reader.js'
+import { PrefetchedBatches } from './prefetched-batches.js'
 
 /** A consumer with smaller responses is keeping up. */
 const laggingFromBytes = 128 * 1024
 const keptMs = 1000
 /** After a read that was of no use, this many responses go without one. */
 const pauseCount = 16
-
-interface Reading {
-  readonly states: readonly FetchPartitionState[]
-  readonly blocks: Block[]
-  readonly done: Promise<void>
-  readonly startedMs: number
-}
+const maxResponsesAhead = 4
+/** Fills a block of the pool. */
+const maxReadBytes = (4 << 20) - headroomBytes
 
 export class ReadAhead {
   /** Counts towards the connection's memory. */
   sizeBytes = 0
-  private reading: Reading | undefined
+  /** Set while a read is in progress. A fetch must wait for it before it reads. */
+  reading: Promise<void> | undefined
+  /** By partition id. */
+  private readonly prefetched = new Map<number, PrefetchedBatches>()
   private pauseLeft = 0
   private readonly onResize: () => void
 
@@ -35,63 +37,82 @@ export class ReadAhead {
     this.onResize = onResize
   }
 
-  /** `ready` are the partitions that had records for the response that is now complete. */
-  start({ broker, caller }: ListenerCall, ready: readonly FetchPartitionState[], maxBytes: number): void {
-    const sentBytes = ready.reduce((sum, { answer }) => sum + answer.records!.length, 0)
-    if (sentBytes < laggingFromBytes || !broker.bufferBudget.isRoomy || caller.isClosed || this.pauseLeft-- > 0) return
-    const inTurn = [...ready.filter((one) => one.recordCount === 0), ...ready.filter((one) => one.recordCount > 0)]
-    const states = inTurn.flatMap((one) => one.rest() ?? [])
-    if (states.length === 0) return
-    const blocks: Block[] = []
-    const hold = (sizeBytes: number): void => {
-      if (this.reading?.blocks === blocks) this.resize(this.sizeBytes + sizeBytes)
-    }
-    // The response goes out first.
-    const done = new Promise((resolve) => setImmediate(resolve)).then(() =>
-      new FetchReader({ broker, caller, blocks, hold }, states, maxBytes).run(),
-    )
-    this.reading = { states, blocks, done, startedMs: performance.now() }
+  batchesFor(wanted: FetchPartitionState): PrefetchedBatches | undefined {
+    const batches = this.prefetched.get(wanted.partitionId)
+    return batches?.matches(wanted) === true && !batches.isUsedUp ? batches : undefined
   }
 
-  /** Puts what was read ahead into the answers. Returns false if that makes no response, and then changes none. */
-  async fill(
-    call: ListenerCall,
-    ready: readonly FetchPartitionState[],
-    { minBytes, maxBytes }: { readonly minBytes: number; readonly maxBytes: number },
-  ): Promise<boolean> {
-    const { reading } = this
-    if (reading === undefined) return false
-    await reading.done
-    if (this.reading !== reading) return false
-    const readBytes = this.sizeBytes
-    this.discard()
-    const read = new Map(reading.states.filter((one) => one.recordCount > 0).map((one) => [one.partitionId, one]))
-    const pairs = ready.flatMap((wanted) => {
-      const earlier = read.get(wanted.partitionId)
-      return earlier !== undefined && wanted.asksFor(earlier) ? [{ wanted, earlier }] : []
-    })
-    const sizeBytes = pairs.reduce((sum, { earlier }) => sum + earlier.answer.records!.length, 0)
-    const isUseful = sizeBytes >= Math.max(1, minBytes, readBytes / 2) && sizeBytes <= Math.min(maxBytes, readBytes)
-    if (!isUseful) {
-      this.pauseLeft = pauseCount
-      for (const block of reading.blocks) call.broker.router.blocks.release(block)
-      return false
+  /** Call it before a fetch reads. Discards what the client has skipped, or all if it is less than `minBytes`. */
+  prepare(ready: readonly FetchPartitionState[], minBytes: number): void {
+    if (this.prefetched.size === 0) return
+    let sizeBytes = 0
+    for (const wanted of ready) {
+      const batches = this.batchesFor(wanted)
+      sizeBytes += batches?.leftBytes ?? wanted.availableBytes
+      if (batches === undefined && this.delete(wanted.partitionId)) this.pauseLeft = pauseCount
     }
-    for (const { wanted, earlier } of pairs) wanted.takeRecordsOf(earlier)
-    call.blocks.push(...reading.blocks)
-    call.caller.hold(readBytes)
-    return true
+    if (sizeBytes < minBytes) this.discard()
+  }
+
+  /** `ready` are the partitions that had records for the response that is now complete. */
+  start(call: ListenerCall, ready: readonly FetchPartitionState[], sentBytes: number, maxBytes: number): void {
+    const { bufferBudget } = call.broker
+    const responseCount = Math.max(1, Math.min(maxResponsesAhead, Math.floor(bufferBudget.fetchBytes / sentBytes)))
+    const waiting: FetchPartitionState[] = []
+    const served: FetchPartitionState[] = []
+    let totalBytes = maxBytes
+    for (const one of ready) {
+      const batches = this.prefetched.get(one.partitionId)
+      if (batches?.isUsedUp === false) continue
+      if (batches !== undefined) {
+        // Responses leave in order, so the socket is done with the block when it has sent this one.
+        if (batches.pooled !== undefined) call.blocks.push(batches.pooled)
+        this.delete(one.partitionId)
+        totalBytes = responseCount * maxBytes
+      }
+      // Only a consumer that has used a read gets a larger one.
+      const aheadBytes = batches !== undefined && responseCount > 1 ? responseCount * batches.largestPartBytes : 0
+      const rest = one.rest(aheadBytes > 0 ? Math.min(maxReadBytes, aheadBytes) : one.maxBytes)
+      if (rest !== undefined) (one.recordCount === 0 ? waiting : served).push(rest)
+    }
+    if (sentBytes < laggingFromBytes || !bufferBudget.isRoomy || call.caller.isClosed || this.pauseLeft-- > 0) return
+    const leftBytes = Math.min(totalBytes, bufferBudget.fetchBytes - this.sizeBytes)
+    if (waiting.length + served.length === 0 || leftBytes <= 0) return
+    this.reading = this.read(call, [...waiting, ...served], leftBytes)
+  }
+
+  private async read(call: ListenerCall, states: readonly FetchPartitionState[], maxBytes: number): Promise<void> {
+    const keep = (read: FetchPartitionState, block: Block, aborted: readonly AbortedRange[]): void => {
+      const batches = new PrefetchedBatches(read, block, aborted)
+      // A request may name a partition twice.
+      const isKept = !batches.isUsedUp && !this.prefetched.has(read.partitionId)
+      if (!isKept || batches.pooled === undefined) call.broker.router.blocks.release(block)
+      if (!isKept) return
+      this.prefetched.set(read.partitionId, batches)
+      this.resize(this.sizeBytes + batches.sizeBytes)
+    }
+    // The response goes out first.
+    await new Promise((resolve) => setImmediate(resolve))
+    await new FetchReader(call, states, maxBytes, { maxReadBytes, keep }).run()
+    this.reading = undefined
   }
 
   review(nowMs: number): void {
-    if (this.reading === undefined || nowMs - this.reading.startedMs < keptMs) return
-    this.pauseLeft = pauseCount
-    this.discard()
+    for (const [partitionId, { usedMs }] of this.prefetched) {
+      if (nowMs - usedMs >= keptMs && this.delete(partitionId)) this.pauseLeft = pauseCount
+    }
   }
 
   discard(): void {
-    this.reading = undefined
+    this.prefetched.clear()
     this.resize(0)
+  }
+
+  /** The block doesn't return to the pool here, because the socket may still be sending a part of it. */
+  private delete(partitionId: number): boolean {
+    const batches = this.prefetched.get(partitionId)
+    if (batches !== undefined) this.resize(this.sizeBytes - batches.sizeBytes)
+    return this.prefetched.delete(partitionId)
   }
 
   private resize(sizeBytes: number): void {

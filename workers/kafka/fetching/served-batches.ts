@@ -4,7 +4,7 @@
  */
 import type { Block } from '#core/base/bytes/block-pool.js'
 import type { FetchResponseAbortedTransaction } from '#core/wire/kafka/messages.generated.js'
-import { batchRecordCount, batchSizeBytes, forEachBatch } from '#core/storage/log/record-batch.js'
+import { batchLastOffset, batchRecordCount, batchSizeBytes, forEachBatch } from '#core/storage/log/record-batch.js'
 import type { AbortedRange } from '#core/storage/transactions/aborted.js'
 
 /**
@@ -26,10 +26,10 @@ export function dropEmptyBatches(block: Block): void {
 }
 
 /** The offset after the block's last batch. */
-export function endOffsetOf({ bytes, start, end }: Block): number {
-  let endOffset = 0
-  forEachBatch(bytes, start, end, ({ lastOffset }) => (endOffset = lastOffset + 1))
-  return endOffset
+export function endOffsetOf({ view, start, end }: Block): number {
+  let last = start
+  for (let at = start; at < end; at += batchSizeBytes(view, at)) last = at
+  return batchLastOffset(view, last) + 1
 }
 
 /**
