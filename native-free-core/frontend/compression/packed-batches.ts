@@ -27,7 +27,7 @@ import { maxUnpackedBytes } from '#core/storage/log/unpacked-size.js'
 import type { Principal } from '../auth/principal.js'
 import type { ProducedBatch, ProduceOwner, ProduceTarget } from '../shards/produce-target.js'
 import { mayWait, type WaitingBudget, waitingOverheadBytes } from '../shards/waiting-budget.js'
-import { maxQuickPackedBytes, passesQuickCheck } from './quick-check.js'
+import { maxQuickPackedBytes, passesQuickCheck, type QuickUnpack } from './quick-check.js'
 import { UnpackingBudget } from './unpacking-budget.js'
 import type { StoreTracer } from '../tracing/store-tracer.js'
 import type { Account } from '../fair/account.js'
@@ -47,7 +47,7 @@ export interface Codecs {
   /** Returns undefined if the codec's package is not installed. */
   unpackerOf(codec: number): Unpack | undefined
   /** Returns undefined unless the codec is fast enough to run on this thread. */
-  quickUnpackerOf?(codec: number): ((bytes: Uint8Array) => Uint8Array) | undefined
+  quickUnpackerOf?(codec: number): QuickUnpack | undefined
 }
 
 interface BatchOwner extends ProduceOwner {
@@ -80,6 +80,8 @@ interface WaitingBatch {
 interface SenderQueue {
   readonly account: Account
   readonly batches: WaitingBatch[]
+  /** Those that wait for a step of this thread, to get the quick check. */
+  readonly deferred: WaitingBatch[]
   sizeBytes: number
 }
 
@@ -147,9 +149,10 @@ export class PackedBatches {
   produce(proxy: ProduceTarget, owner: BatchOwner, produced: ProducedBatch, origin?: 'forwarded'): number {
     const { bytes, start, length } = produced
     if (length > proxy.largestBatchBytes) return errorTable.MESSAGE_TOO_LARGE.code
-    const isChecked = this.passesAtOnce(produced)
+    const isDeferred = this.quickUnpackerFor(produced) !== undefined && this.turns.isOver()
+    const isChecked = !isDeferred && this.passesAtOnce(produced)
     if (isChecked && !this.isWaiting(owner)) return proxy.produce(owner, produced)
-    const queue = this.queues.get(owner) ?? { account: payerOf(owner), batches: [], sizeBytes: 0 }
+    const queue = this.queues.get(owner) ?? { account: payerOf(owner), batches: [], deferred: [], sizeBytes: 0 }
     const cost = length + waitingOverheadBytes
     const accountBytes = this.bytesByAccount.get(queue.account)
     if (!mayWait(this.budget, queue.sizeBytes, cost, accountBytes)) return errorTable.THROTTLING_QUOTA_EXCEEDED.code
@@ -167,23 +170,45 @@ export class PackedBatches {
       unchecked: origin === 'forwarded' ? undefined : this.schemas?.topicOf(produced.partitionId),
     }
     queue.batches.push(batch)
-    if (isChecked) return 0
+    if (isDeferred && queue.deferred.push(batch) === 1) this.checkDeferredSoon(owner, queue)
+    if (!isDeferred && !isChecked) this.checkFully(owner, queue, batch)
+    return 0
+  }
+
+  private checkDeferredSoon(owner: BatchOwner, queue: SenderQueue): void {
+    const step = (): void => {
+      do {
+        const batch = queue.deferred.shift()!
+        if (this.passesAtOnce(batch.produced)) batch.verdict = 'ok'
+        else this.checkFully(owner, queue, batch)
+      } while (queue.deferred.length > 0 && !this.turns.isOver())
+      if (queue.deferred.length > 0) this.checkDeferredSoon(owner, queue)
+      this.release(owner, queue)
+    }
+    this.turns.wait(owner.account ?? queue.account, 'records', step, owner)
+  }
+
+  private checkFully(owner: BatchOwner, queue: SenderQueue, batch: WaitingBatch): void {
     const account = owner.account ?? queue.account
     void this.check(batch, account).then(async (verdict) => {
       batch.verdict =
         verdict === 'ok' && batch.unchecked ? await this.checkSchemas(batch, batch.unchecked, account) : verdict
       this.release(owner, queue)
     })
-    return 0
   }
 
-  /** It runs only while the sender's step has time left. Spans and schemas need the full check. */
-  private passesAtOnce({ bytes, start, length, partitionId }: ProducedBatch): boolean {
-    if (length <= batchHeaderBytes || length > maxQuickPackedBytes || this.tracer !== undefined) return false
-    const unpack = this.codecs.quickUnpackerOf?.(
-      bytes[start + BatchLayout.attributesAt + 1]! & BatchAttribute.codecMask,
-    )
-    if (unpack === undefined || this.schemas?.topicOf(partitionId) !== undefined || this.turns.isOver()) return false
+  /** Returns undefined if the batch needs the full check, as spans and schemas do. */
+  private quickUnpackerFor({ bytes, start, length, partitionId }: ProducedBatch): QuickUnpack | undefined {
+    if (length <= batchHeaderBytes || length > maxQuickPackedBytes || this.tracer !== undefined) return undefined
+    if (this.schemas?.topicOf(partitionId) !== undefined) return undefined
+    return this.codecs.quickUnpackerOf?.(bytes[start + BatchLayout.attributesAt + 1]! & BatchAttribute.codecMask)
+  }
+
+  /** Call it only while the sender's step has time left. */
+  private passesAtOnce(produced: ProducedBatch): boolean {
+    const { bytes, start, length, partitionId } = produced
+    const unpack = this.quickUnpackerFor(produced)
+    if (unpack === undefined) return false
     return passesQuickCheck(new RecordBatchView(bytes.subarray(start, start + length)), unpack, {
       needsKeys: this.needsKeys(partitionId),
       limits: this.times?.limitsOf(partitionId),

@@ -3,15 +3,15 @@
  * Runs on: front-end threads. Touches: the batch (reads).
  */
 import { isBadTime, type TimeLimits } from '#core/storage/log/bad-records.js'
-import type { Codec } from '#core/storage/log/codec-table.js'
 import { isCopied } from '#core/storage/log/copied-batch.js'
 import { batchHeaderBytes, type RecordBatchView } from '#core/storage/log/record-batch.js'
 import { RecordCheck } from '#core/storage/log/record-check.js'
-import { maxUnpackedBytes } from '#core/storage/log/unpacked-size.js'
 
 export const maxQuickPackedBytes = 64 * 1024
-const maxQuickBytes = 256 * 1024
 const check = new RecordCheck()
+
+/** Returns undefined if the result would be large, and may throw. The result is valid until the next call. */
+export type QuickUnpack = (bytes: Uint8Array) => Uint8Array | undefined
 
 export interface QuickRules {
   readonly needsKeys: boolean
@@ -23,13 +23,13 @@ export interface QuickRules {
  * Returns true if the records are right, and the header needs no correction. Otherwise the full check must run, which
  * also finds the reason. The shard checks the header and the CRC either way.
  */
-export function passesQuickCheck(batch: RecordBatchView, unpack: Codec['unpack'], rules: QuickRules): boolean {
+export function passesQuickCheck(batch: RecordBatchView, unpack: QuickUnpack, rules: QuickRules): boolean {
   const { needsKeys, limits, nowMs } = rules
   if (isCopied(batch.view, batch.position, batch.bytes.length)) return false
   const packed = batch.bytes.subarray(batchHeaderBytes)
   try {
-    if (maxUnpackedBytes(batch.codec, packed, maxQuickBytes) > maxQuickBytes) return false
     const records = unpack(packed)
+    if (records === undefined) return false
     check.needsKeys = needsKeys
     if (check.check(records, 0, records.length, batch.recordCount) !== 'ok') return false
     const { baseTimestamp, maxTimestamp } = batch

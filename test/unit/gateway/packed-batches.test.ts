@@ -20,7 +20,7 @@ import { batchAround, baseTimestamp, recordsOf } from '../../support/faulty-batc
 import { faultyPackedBatches } from '../../support/unreadable-batches.js'
 import { batchesIn, batchOf, GatewayFixture, type RawClient } from '../../support/gateway-fixture.js'
 import { Accounts } from '#core/frontend/fair/accounts.js'
-import { ThreadGate } from '#core/frontend/fair/thread-gate.js'
+import { ThreadGate, turnMs } from '#core/frontend/fair/thread-gate.js'
 
 const MiB = 1024 * 1024
 const packs = codecNames.slice(1).map((name) => nodePacker(name as 'gzip')!.pack)
@@ -87,6 +87,40 @@ describe('the broker', () => {
     }
     const sizes = started.slice(0, 4).map(({ sizeBytes }) => Math.round(sizeBytes / MiB))
     expect(sizes).to.deep.equal([60, 5, 5, 5])
+  })
+
+  it("checks small lz4 batches in later steps when their sender's time is up, and keeps their order", async () => {
+    let [clockMs, fullCheckCount] = [0, 0]
+    const loop = { ...eventLoop, nowMs: () => clockMs }
+    const codecs: typeof realCodecs = {
+      ...realCodecs,
+      unpackerOf(codec) {
+        fullCheckCount++
+        return realCodecs.unpackerOf(codec)
+      },
+      quickUnpackerOf: (codec) => (bytes) => {
+        clockMs += turnMs / 2
+        return realCodecs.quickUnpackerOf!(codec)!(bytes)
+      },
+    }
+    const budget = { usedBytes: 0, maxBytes: MiB }
+    const batches = new PackedBatches({ ...loop, turns: new ThreadGate(loop) }, budget, () => undefined, codecs)
+    const events: string[] = []
+    const owner = { produced: ({ token }: { token: number }) => events.push(`refused ${token}`), principal: anonymous }
+    const produce = (_: unknown, { token }: ProducedBatch): number => {
+      events.push(`stored ${token}`)
+      return 0
+    }
+    for (const [token, offsetDelta] of [0, 0, 0, 7, 0].entries()) {
+      const batch = batchAround(packs[2]!(recordsOf([{ offsetDelta }])), { count: 1, codec: 3 })
+      expect(batches.produce({ largestBatchBytes: MiB, produce }, owner, producedOf(batch, token))).to.equal(0)
+    }
+    expect(events).to.deep.equal([])
+    await nextTurn()
+    expect(events, 'one turn').to.deep.equal(['stored 0', 'stored 1'])
+    while (batches.isWaiting(owner)) await nextTurn()
+    expect(events.slice(2)).to.deep.equal(['stored 2', 'refused 3', 'stored 4'])
+    expect([fullCheckCount, budget.usedBytes]).to.deep.equal([1, 0])
   })
 })
 
