@@ -5,7 +5,8 @@
  * A shard doesn't do this: its other partitions would wait, and native codecs free their memory only when an event
  * loop turns. A connection's batches keep their order, so those behind a compressed batch wait for it.
  */
-import { copyOfBytes } from '#core/base/bytes/copy-bytes.js'
+import { type Block, BlockPool, snugSizeFor } from '#core/base/bytes/block-pool.js'
+import { copyBytes } from '#core/base/bytes/copy-bytes.js'
 import { defaultMaxDecompressedBytes } from '#core/base/config/buffer-sizes.js'
 import type { ThreadGate } from '../fair/thread-gate.js'
 import { errorTable } from '#core/base/errors/error-table.js'
@@ -66,6 +67,8 @@ interface WaitingBatch {
   readonly proxy: ProduceTarget
   /** Holds its own copy of the bytes. */
   readonly produced: ProducedBatch
+  /** Has that copy, if it is from the pool. */
+  readonly block: Block | undefined
   readonly needsKeys: boolean
   /** Undefined while it is being checked. */
   verdict: Verdict | undefined
@@ -88,6 +91,10 @@ interface SenderQueue {
 /** Records that are checked in one turn: half a millisecond. Headers take longer. */
 const recordsPerTurn = 50_000
 const headersPerTurn = 10_000
+/** New memory for the copies of waiting batches causes full garbage collections. */
+const pool = new BlockPool()
+const pooledFromBytes = 4096
+
 export class PackedBatches {
   private readonly queues = new Map<BatchOwner, SenderQueue>()
   private readonly bytesByAccount = new Map<Account, number>()
@@ -160,9 +167,13 @@ export class PackedBatches {
     queue.sizeBytes += cost
     addTo(this.bytesByAccount, queue.account, cost)
     this.queues.set(owner, queue)
-    const own = copyOfBytes(bytes.subarray(start, start + length))
+    const block =
+      (isDeferred || isChecked) && length >= pooledFromBytes ? pool.take(length, snugSizeFor(length)) : undefined
+    const own = block?.bytes.subarray(0, length) ?? new Uint8Array(length)
+    copyBytes(bytes.subarray(start, start + length), own, 0)
     const batch: WaitingBatch = {
       proxy,
+      block,
       produced: { ...produced, bytes: own, start: 0, sampled: this.tracer?.listFor(owner) },
       needsKeys: this.needsKeys(produced.partitionId),
       verdict: isChecked ? 'ok' : undefined,
@@ -225,6 +236,7 @@ export class PackedBatches {
       queue.sizeBytes -= cost
       addTo(this.bytesByAccount, queue.account, -cost)
       this.handOver(owner, batch)
+      if (batch.block !== undefined) pool.release(batch.block)
     }
     if (queue.batches.length === 0) this.queues.delete(owner)
     this.flushShards()

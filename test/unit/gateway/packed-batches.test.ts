@@ -21,6 +21,7 @@ import { faultyPackedBatches } from '../../support/unreadable-batches.js'
 import { batchesIn, batchOf, GatewayFixture, type RawClient } from '../../support/gateway-fixture.js'
 import { Accounts } from '#core/frontend/fair/accounts.js'
 import { ThreadGate, turnMs } from '#core/frontend/fair/thread-gate.js'
+import { Random } from '../../../bench/support/random.js'
 
 const MiB = 1024 * 1024
 const packs = codecNames.slice(1).map((name) => nodePacker(name as 'gzip')!.pack)
@@ -105,15 +106,19 @@ describe('the broker', () => {
     }
     const budget = { usedBytes: 0, maxBytes: MiB }
     const batches = new PackedBatches({ ...loop, turns: new ThreadGate(loop) }, budget, () => undefined, codecs)
+    const sent: Buffer[] = []
     const events: string[] = []
     const owner = { produced: ({ token }: { token: number }) => events.push(`refused ${token}`), principal: anonymous }
-    const produce = (_: unknown, { token }: ProducedBatch): number => {
-      events.push(`stored ${token}`)
+    const produce = (_: unknown, { token, bytes }: ProducedBatch): number => {
+      events.push(`${sent[token]!.equals(bytes) ? 'stored' : 'damaged'} ${token}`)
       return 0
     }
     for (const [token, offsetDelta] of [0, 0, 0, 7, 0].entries()) {
-      const batch = batchAround(packs[2]!(recordsOf([{ offsetDelta }])), { count: 1, codec: 3 })
+      const value = { text: new Random(token).hex(6000) }
+      const batch = batchAround(packs[2]!(recordsOf([{ offsetDelta, value }])), { count: 1, codec: 3 })
+      sent.push(Buffer.from(batch))
       expect(batches.produce({ largestBatchBytes: MiB, produce }, owner, producedOf(batch, token))).to.equal(0)
+      batch.fill(0)
     }
     expect(events).to.deep.equal([])
     await nextTurn()
