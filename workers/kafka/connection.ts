@@ -440,6 +440,7 @@ export class KafkaConnection implements KafkaCaller, Connection {
   /** Defers the next request to the next turn, so that a client with thousands of them doesn't delay others. */
   private progressed(): void {
     this.progressMs = performance.now()
+    if (this.socket.writableLength === 0) this.readAhead.allSent()
     this.countMemory()
     if (this.loan?.isDraining === true && this.pending.length === 0) {
       if (this.socket.writableLength === 0) return this.loan.drained()
@@ -468,6 +469,7 @@ export class KafkaConnection implements KafkaCaller, Connection {
     this.loan?.review()
     this.traffic.refresh(nowMs)
     this.readAhead.review(nowMs)
+    if (this.socket.writableLength === 0) this.readAhead.allSent()
     if (this.isInLine) this.progressMs = nowMs
     this.broker.bufferBudget.largeRequests.review(this, nowMs)
     if (this.wrongBroker.isSuspected && this.heldBytes === 0 && this.loan === undefined) {

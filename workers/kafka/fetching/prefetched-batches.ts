@@ -17,6 +17,8 @@ export class PrefetchedBatches {
   readonly endOffset: number
   /** The most that one response has taken. */
   largestPartBytes = 0
+  /** What the last part keeps in memory beside itself, until it is sent. */
+  pinnedBytes = 0
   usedMs = performance.now()
   private readonly block: Block
   private readonly readsUncommitted: boolean
@@ -62,6 +64,7 @@ export class PrefetchedBatches {
     this.position = end
     this.offset = batchLastOffset(view, last) + 1
     this.largestPartBytes = Math.max(this.largestPartBytes, end - start)
+    this.pinnedBytes = this.sizeBytes - (end - start)
     this.usedMs = performance.now()
     return { bytes, view, start, end }
   }

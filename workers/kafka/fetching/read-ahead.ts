@@ -30,6 +30,8 @@ export class ReadAhead {
   reading: Promise<void> | undefined
   /** By partition id. */
   private readonly prefetched = new Map<number, PrefetchedBatches>()
+  /** The part of `sizeBytes` that only unsent responses keep in memory. */
+  private pinnedBytes = 0
   private pauseLeft = 0
   private readonly onResize: () => void
 
@@ -76,7 +78,7 @@ export class ReadAhead {
       if (rest !== undefined) (one.recordCount === 0 ? waiting : served).push(rest)
     }
     if (sentBytes < laggingFromBytes || !bufferBudget.isRoomy || call.caller.isClosed || this.pauseLeft-- > 0) return
-    const leftBytes = Math.min(totalBytes, bufferBudget.fetchBytes - this.sizeBytes)
+    const leftBytes = Math.min(totalBytes, bufferBudget.fetchBytes - this.sizeBytes + this.pinnedBytes)
     if (waiting.length + served.length === 0 || leftBytes <= 0) return
     this.reading = this.read(call, [...waiting, ...served], leftBytes)
   }
@@ -104,14 +106,22 @@ export class ReadAhead {
   }
 
   discard(): void {
-    this.prefetched.clear()
-    this.resize(0)
+    for (const partitionId of this.prefetched.keys()) this.delete(partitionId)
+  }
+
+  /** Call it when the socket has nothing left to send. */
+  allSent(): void {
+    if (this.pinnedBytes === 0) return
+    this.resize(this.sizeBytes - this.pinnedBytes)
+    this.pinnedBytes = 0
   }
 
   /** The block doesn't return to the pool here, because the socket may still be sending a part of it. */
   private delete(partitionId: number): boolean {
     const batches = this.prefetched.get(partitionId)
-    if (batches !== undefined) this.resize(this.sizeBytes - batches.sizeBytes)
+    if (batches === undefined) return false
+    this.pinnedBytes += batches.pinnedBytes
+    this.resize(this.sizeBytes - batches.sizeBytes + batches.pinnedBytes)
     return this.prefetched.delete(partitionId)
   }
 
