@@ -3,10 +3,11 @@
  * Runs on: a client process. Touches: the channel to its parent.
  */
 import { connectOf } from '../runner/checkouts.js'
+import { atRate } from './at-rate.js'
 import { flatOut } from './flat-out.js'
 import { typical } from './typical.js'
 
-const loads = { flatOut, typical }
+const loads = { atRate, flatOut, typical }
 export type Loads = typeof loads
 
 const connect = await connectOf(process.argv[2]!)

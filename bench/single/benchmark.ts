@@ -19,6 +19,7 @@ import {
 } from '../runner/benchmark.js'
 import { againstOption, checkoutOf, isOurs, originalOf } from '../runner/checkouts.js'
 import type { OptionValues } from '../runner/options.js'
+import { untilDiskIsQuiet } from '../support/quiet-disk.js'
 import { rowWarmUpSeconds, warmLimitOption } from '../support/warm-jvms.js'
 import { figuresOf, titled } from './figures.js'
 import { Kafka, kafkaNames, KafkaSubject } from './kafka.js'
@@ -31,7 +32,7 @@ import type { Subject } from './subject.js'
 
 const options = {
   seconds: { default: 2, about: 'of each run; runs that measure latency take three times as long' },
-  'warm-up': { default: 0.8, about: 'seconds before each run' },
+  'warm-up': { default: 0.8, about: 'seconds before each run; twice as many if it measures latency' },
   'warm-limit': warmLimitOption,
   against: againstOption,
   'crash-gigabytes': { default: 0.2, about: 'of data under the start after kill -9; the aim is meant for 5' },
@@ -120,6 +121,7 @@ function aimsOnWs({ subjects, figures }: LoadRow): Aim[] {
 class Stage {
   private readonly subjects: ReadonlyMap<string, Subject>
   private readonly given: Options
+  private readonly folder: string
   private readonly starts = new Map<string, number>()
   private topicCount = 0
   private round = 0
@@ -130,15 +132,17 @@ class Stage {
     const stage = new Stage(
       new Map(ids.map((id) => [id, isOurs(id) ? ownSubject(id, places, given) : others[id]!])),
       given,
+      places.folder,
     )
     // The subject's first run tries again, and fails with the reason.
     for (const id of ids) await stage.bringUp(id).catch(() => undefined)
     return stage
   }
 
-  private constructor(subjects: ReadonlyMap<string, Subject>, given: Options) {
+  private constructor(subjects: ReadonlyMap<string, Subject>, given: Options, folder: string) {
     this.subjects = subjects
     this.given = given
+    this.folder = folder
   }
 
   async measure(row: LoadRow, { subject: id, round, samples }: Turn): Promise<Figures> {
@@ -147,14 +151,17 @@ class Stage {
     if (round > this.round) for (const one of this.subjects.values()) if (one.isUp) one.beginRound()
     this.round = round
     const warmSeconds = rowWarmUpSeconds(this.given['warm-limit']) / warmUpRounds
+    const isLatency = row.figures[0] === 'p50Ms'
     const request = {
       row,
       round,
       topic: `bench-${process.pid}-${++this.topicCount}`,
       seconds: round > 0 ? this.given.seconds * (row.secondsFactor ?? 1) : warmSeconds,
-      warmUpSeconds: this.given['warm-up'],
+      warmUpSeconds: this.given['warm-up'] * (isLatency ? 2 : 1),
       rate: rateOf(row, round, id, samples),
     }
+    // With less than a second for each run, the benchmark is only being checked.
+    if (isLatency && round > 0 && this.given.seconds >= 1) await untilDiskIsQuiet(this.folder)
     const calibration = calibrationMs()
     const gigabytes = row.load.kind === 'crash-start' ? this.given['crash-gigabytes'] : 0
     const result = await within(runLimitMs + gigabytes * limitMsPerGigabyte, subject.measure(request))

@@ -1,6 +1,7 @@
 /**
  * StreamBus as a subject: a broker of its own on one front end, or one that runs already, driven by the client
- * of the same checkout. That is a ClientProcess for the rows without a batch size, and otherwise `streambus bench`.
+ * of the same checkout. That is a ClientProcess for the rows without a batch size and for latency at a rate, and
+ * otherwise `streambus bench`.
  * Runs on: main. Touches: processes, a client connection, a data folder.
  */
 import { join } from 'node:path'
@@ -104,6 +105,9 @@ export class StreamBus extends ServerSubject {
 
   private async produce(request: Request, load: ProduceLoad): Promise<RunResult> {
     const { topic, seconds, rate } = request
+    // Only `streambus bench` reads the broker's pauses from its metrics.
+    const countsPauses = request.row.figures.includes('mainGcPausesOver1Ms')
+    if (rate !== undefined && !countsPauses) return this.atRate(request, load, rate)
     const { recordBytes, batchBytes, lingerMs, partitions, flush, kind } = load
     const admin = await this.freshTopic(topic, partitions, flush)
     const shape = ['--record-bytes', recordBytes, '--batch-bytes', batchBytes!, '--linger', lingerMs]
@@ -115,6 +119,13 @@ export class StreamBus extends ServerSubject {
     } finally {
       await admin.deleteTopic(topic)
     }
+  }
+
+  private async atRate(request: Request, load: ProduceLoad, rate: number): Promise<RunResult> {
+    const { topic, seconds, warmUpSeconds } = request
+    const place = { target: { servers: [this.address] }, brokerPid: this.server?.pid, topic }
+    const given = { ...load, ...place, batchBytes: load.batchBytes!, rate, seconds, warmUpSeconds }
+    return { ...this.figures(request, {}), ...(await this.clientProcess.run('atRate', given)) }
   }
 
   private async flatOut(request: Request, load: ProduceLoad): Promise<RunResult> {
