@@ -22,7 +22,7 @@ const archiveRows = 'produce,first-backup,transactions,tiered-folder,tiered-s3,r
 
 /** Each benchmark has its options, its rounds, and the minutes that they take on two cores. */
 export const releaseRuns: Readonly<Record<string, readonly [args: string, rounds: number, minutes: number]>> = {
-  single: [`--only ${singleRows} --seconds 1 --side-rounds 3`, 7, 26],
+  single: [`--only ${singleRows} --seconds 1 --side-rounds 3`, 7, 29],
   cluster: [
     `--only ${clusterRows} --seconds 2 --warm-rounds 1 --failovers 3 --peer-failovers 1 --side-rounds 3`,
     7,

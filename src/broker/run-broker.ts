@@ -14,6 +14,7 @@ import type { Log } from './process/log-sink.js'
 import type { MetadataHandle } from './threads/metadata-handle.js'
 import { monotonicMicroseconds, SystemdNotifier } from './process/notify-systemd.js'
 import { endAsHungUp, listenToSignals, type StopSignal } from './process/signals.js'
+import { tuneYoungGeneration } from './process/young-generation.js'
 import { type Broker, startLoaded } from './start-broker.js'
 import { Watchdog, watchdogIntervalMs } from './threads/watchdog.js'
 
@@ -45,6 +46,7 @@ export async function runBroker(options: RunOptions): Promise<number> {
   const reloads = new Reloads()
   const stopped = listenToSignals({ onReload: () => reloads.ask() })
   const { workerFolder, diskModule, metadataThread } = options
+  const onShardsStarted = tuneYoungGeneration()
   const starting = startLoaded(loaded, {
     log,
     workerFolder,
@@ -56,6 +58,7 @@ export async function runBroker(options: RunOptions): Promise<number> {
   })
   const broker = await Promise.race([starting, stopped]).catch((error) => explained(error, loaded, options))
   if (typeof broker === 'string') return endDuringStart(broker, log)
+  onShardsStarted()
   process.stdout.write(
     startScreen(broker.facts, options.cliName ?? usualCliName, process.pid, isColoured(process.stdout)),
   )

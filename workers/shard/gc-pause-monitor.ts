@@ -1,6 +1,6 @@
 /**
  * Measures how long each garbage collection pauses a shard's thread. A shard blocks instead of running its event loop,
- * so it gives the loop an occasional turn for this observer. Nothing else on the thread needs the loop.
+ * so it gives the loop an occasional turn for this observer and for V8's own tasks.
  * Runs on: shard worker. Touches: the event loop.
  */
 import { PerformanceObserver, type PerformanceEntry } from 'node:perf_hooks'

@@ -35,7 +35,9 @@ async function run(thread: ShardThread): Promise<void> {
     if (sleepMs > 0) {
       thread.doorbell.sleep(sleepMs)
       thread.slept(performance.now() - startedMs)
-    } else if (collections.isDue(startedMs)) await collections.turn(startedMs)
+    }
+    // An idle shard needs the turn too, or V8's idle collections would wait until the load returns.
+    if (collections.isDue(startedMs)) await collections.turn(startedMs)
   }
 }
 

@@ -2,6 +2,8 @@
  * Metrics as Prometheus text (exposition format 0.0.4).
  * Runs on: main, when it is asked. Touches: the readers that it is given.
  */
+import { ByteWriter } from '../../base/bytes/byte-writer.js'
+import { encodeUtf8 } from '../../base/bytes/utf8.js'
 import { type MetricName, type MetricOwner, type MetricRow, metricRows } from './metric-table.js'
 import { metricIndex, metricNamesOf, type MetricsReader, slotsOf } from './shared-metrics.js'
 
@@ -36,21 +38,34 @@ function familiesOf(source: MetricName): Family[] {
   return [family, { ...family, name: alias.name, labels, help: `The older name of ${source}.` }]
 }
 
+/** The text is built outside the heap, because a garbage collection during a scrape would have to copy every line. */
+const output = new ByteWriter()
+const decoder = new TextDecoder()
+const newline = 10
+let helpLines: readonly Uint8Array[] | undefined
+
 export function renderPrometheus(threads: readonly ThreadMetrics[], samples: readonly ScrapedSample[]): string {
-  const lines: string[] = []
+  helpLines ??= families.map(({ name, help, type }) => encodeUtf8(`# HELP ${name} ${help}\n# TYPE ${name} ${type}\n`))
+  const sampleLines = linesByName(samples)
   const values = threads
     .filter(({ owner }) => owner !== 'frontEnd')
     .map((thread) => ({ blocks: blocksOf(thread), slots: slotsOfThread(thread, threads) }))
-  for (const { name, help, type } of families) {
-    lines.push(`# HELP ${name} ${help}\n# TYPE ${name} ${type}`)
-    for (const { blocks, slots } of values) {
-      for (const block of blocks.get(name) ?? []) renderBlock(lines, block, slots)
-    }
-    for (const sample of samples) {
-      if (sample.name === name) lines.push(`${name}${labelText(sample.labels ?? {})} ${numberText(sample.value)}`)
-    }
+  output.reset()
+  families.forEach(({ name }, index) => {
+    output.raw(helpLines![index]!)
+    for (const { blocks, slots } of values) blocks.get(name)?.forEach((block) => renderBlock(block, slots))
+    const lines = sampleLines.get(name)
+    if (lines !== undefined) output.raw(encodeUtf8(lines))
+  })
+  return decoder.decode(output.written())
+}
+
+function linesByName(samples: readonly ScrapedSample[]): Map<string, string> {
+  const lines = new Map<string, string>()
+  for (const { name, labels = {}, value } of samples) {
+    lines.set(name, `${lines.get(name) ?? ''}${name}${labelText(labels)} ${numberText(value)}\n`)
   }
-  return `${lines.join('\n')}\n`
+  return lines
 }
 
 /** Main's slots are the sums over all front ends. */
@@ -73,7 +88,7 @@ interface Block {
   readonly first: number
   readonly isHistogram: boolean
   /** A histogram has one for each bucket, then one each for sum and count. */
-  readonly heads: readonly string[]
+  readonly heads: readonly Uint8Array[]
 }
 
 /**
@@ -100,7 +115,7 @@ function blocksOfFamily({ name, source, ...row }: Family, thread: ThreadMetrics)
     const labels = value === undefined ? own : { [row.labels[0]!]: value, ...own }
     const isHistogram = row.type === 'histogram'
     const heads = isHistogram ? histogramHeads(name, row, labels) : [`${name}${labelText(labels)} `]
-    return { first: metricIndex(thread.owner, source, index), isHistogram, heads }
+    return { first: metricIndex(thread.owner, source, index), isHistogram, heads: heads.map(encodeUtf8) }
   })
 }
 
@@ -111,13 +126,13 @@ function histogramHeads(name: string, row: MetricRow, labels: Readonly<Record<st
   return [...ofBuckets, `${name}_sum${text} `, `${name}_count${text} `]
 }
 
-function renderBlock(lines: string[], { first, isHistogram, heads }: Block, slots: Float64Array): void {
-  if (isHistogram) renderHistogram(lines, heads, first, slots)
-  else lines.push(heads[0]! + numberText(slots[first]!))
+function renderBlock({ first, isHistogram, heads }: Block, slots: Float64Array): void {
+  if (isHistogram) renderHistogram(heads, first, slots)
+  else renderLine(heads[0]!, slots[first]!)
 }
 
 /** Buckets are cumulative in the text, not in memory. A histogram without counts is left out. */
-function renderHistogram(lines: string[], heads: readonly string[], first: number, slots: Float64Array): void {
+function renderHistogram(heads: readonly Uint8Array[], first: number, slots: Float64Array): void {
   const bucketCount = heads.length - 2
   let total = 0
   for (let index = 0; index < bucketCount; index++) total += slots[first + index]!
@@ -125,9 +140,17 @@ function renderHistogram(lines: string[], heads: readonly string[], first: numbe
   let count = 0
   for (let index = 0; index < bucketCount; index++) {
     count += slots[first + index]!
-    lines.push(heads[index]! + numberText(count))
+    renderLine(heads[index]!, count)
   }
-  lines.push(heads[bucketCount]! + numberText(slots[first + bucketCount]!), heads[bucketCount + 1]! + numberText(total))
+  renderLine(heads[bucketCount]!, slots[first + bucketCount]!)
+  renderLine(heads[bucketCount + 1]!, total)
+}
+
+function renderLine(head: Uint8Array, value: number): void {
+  const text = numberText(value)
+  output.raw(head)
+  for (let index = 0; index < text.length; index++) output.u8(text.charCodeAt(index))
+  output.u8(newline)
 }
 
 function threadLabels(row: MetricRow, { owner, shard }: ThreadMetrics): Record<string, string> {
@@ -146,6 +169,8 @@ function labelText(labels: Readonly<Record<string, string>>): string {
 }
 
 function numberText(value: number): string {
+  if (value === 0) return '0'
   if (Number.isNaN(value)) return 'NaN'
-  return Number.isFinite(value) ? String(value) : '+Inf'
+  // `String` gives the same text, but V8 caches it, so the next two garbage collections would have to copy every value.
+  return Number.isFinite(value) ? JSON.stringify(value) : '+Inf'
 }

@@ -13,6 +13,12 @@ const parkedIndex = 0
 const visitsIndex = 32
 export const doorbellSizeBytes = 256
 
+/**
+ * V8 keeps a thread's pending waits in a set, and recreates it in the old generation whenever it becomes empty. One
+ * wait that never ends cuts that garbage from 130 to 43 bytes a wait. It doesn't keep the thread alive.
+ */
+let neverRung: Int32Array | undefined
+
 export function createDoorbell(): SharedArrayBuffer {
   return new SharedArrayBuffer(doorbellSizeBytes)
 }
@@ -64,7 +70,9 @@ export class Doorbell {
    * memory.
    */
   wait(): Promise<unknown> | undefined {
-    const result = (Atomics as unknown as AtomicsWaitAsync).waitAsync(this.words, parkedIndex, 1)
+    const atomics = Atomics as unknown as AtomicsWaitAsync
+    if (neverRung === undefined) atomics.waitAsync((neverRung = new Int32Array(new SharedArrayBuffer(4))), 0, 0)
+    const result = atomics.waitAsync(this.words, parkedIndex, 1)
     return result.async ? result.value : undefined
   }
 }
