@@ -5,6 +5,7 @@
  */
 import { open } from 'node:fs/promises'
 import { join } from 'node:path'
+import { followedBy } from './followed-by.js'
 import { pause } from './processes.js'
 
 const stallMs = 20
@@ -21,7 +22,8 @@ export async function untilDiskIsQuiet(folder: string): Promise<void> {
     await file.write(block, 0, block.length, 0)
     await file.datasync()
   }
-  const isQuiet = await becomesQuiet(probe, () => performance.now()).finally(() => file.close())
+  const waiting = becomesQuiet(probe, () => performance.now())
+  const isQuiet = await followedBy(waiting, () => file.close())
   if (!isQuiet) console.error(`  the disk still stalls after ${limitMs / 1000} s without load`)
 }
 

@@ -14,9 +14,7 @@ function run<Result>(path: string, body: string): Result {
   return JSON.parse(execFileSync(process.execPath, ['--expose-gc', '-e', program], options)) as Result
 }
 
-describe("a thread's garbage", function () {
-  this.timeout(60_000)
-
+describe("a thread's garbage", () => {
   it('grows the old generation little with each wait for a doorbell, and the process still ends', () => {
     const body = `
       const alive = setInterval(() => {}, 1000)
