@@ -74,7 +74,11 @@ export async function withOffer(options: object, topic: string) {
   const sockets = { offered, isWaiting: false, socketFor: nothing, flush: nothing, tick: nothing, close: nothing }
   const client = await connectOn({ ...nodePlatform, produceSockets: () => sockets }, options)
   const busy = new BusyProducer(client, topic)
-  await until('the broker offers a socket', () => offer).finally(() => busy.stop())
+  try {
+    await until('the broker offers a socket', () => offer)
+  } finally {
+    await busy.stop()
+  }
   return { client, offer }
 }
 

@@ -25,7 +25,7 @@ describe('the terms of a produce socket', () => {
   if (!hasProduceSockets) return
   const { token, tokenHash } = createToken()
   const app = { name: 'app', roles: ['produce'], topics: ['*'], tokenHash: `sha256:${tokenHash}` }
-  let folder, fixture: KafkaFixture, root, topic, client, offer, producerId
+  let folder, fixture: KafkaFixture, root, topic, client, offer, producerId, other, busy
   let topicCount = 0
   const writeTokens = (...more: object[]) =>
     writeFileSync(`${folder}/tokens`, JSON.stringify([...JSON.parse(withRoot.tokenEntries), ...more]), { mode: 0o600 })
@@ -62,7 +62,8 @@ describe('the terms of a produce socket', () => {
     ;({ client, offer } = await withOffer({ server: fixture.broker.url, token }, topic))
   })
   afterEach(async () => {
-    await client.close()
+    await busy?.stop()
+    await Promise.all([client.close(), other?.close()])
     await Promise.all([reload(app), setRate(null)])
     await until('no socket is left', async () => (await fixture.metric('produce_sockets')) === 0)
     expect(fixture.logs.filter((line) => line.includes('report this bug'))).to.deep.equal([])
@@ -143,23 +144,22 @@ describe('the terms of a produce socket', () => {
   it('end while two users write more than the shard takes', async () => {
     const { socket } = await open()
     const before = await fixture.metric(exits('contention'))
-    const other = await connect({ server: fixture.broker.url, token: rootToken })
+    other = await connect({ server: fixture.broker.url, token: rootToken })
     const producers = [client.producer(), other.producer()]
     const records = Array.from({ length: 10 }, () => ({ topic, partition: 0, value: Buffer.alloc(900_000) }))
     await until('the socket has ended for that', async () => {
       await Promise.all(producers.map((producer) => producer.sendBatch(records)))
       return socket.destroyed && (await fixture.metric(exits('contention'))) > before
-    }).finally(() => other.close())
+    })
     expect(await fixture.metric(exits('idle'))).to.equal(0)
   })
 
   it('allow no more than maxSocketsPerShard', async () => {
     await open()
     const before = await fixture.metric(exits('limit'))
-    const other = await connect({ server: fixture.broker.url, token })
-    const busy = new BusyProducer(other, topic)
-    await until('it gets none', async () => (await fixture.metric(exits('limit'))) > before).finally(() => busy.stop())
+    other = await connect({ server: fixture.broker.url, token })
+    busy = new BusyProducer(other, topic)
+    await until('it gets none', async () => (await fixture.metric(exits('limit'))) > before)
     expect(await fixture.metric('produce_sockets')).to.equal(1)
-    await other.close()
   })
 })

@@ -66,4 +66,34 @@ describe("a produce socket's reader", () => {
       }
       expect(takenCount).to.be.within(3000, 11_000)
     }))
+
+  it('takes large batches whose bytes arrive in its own memory', () =>
+    withSeed(seedOfRun(), 'npm test -- test/unit/gateway/produce-reader.test.ts', (random) => {
+      const valueOf = (): string => random.hex(7).repeat(random.below(random.pick([10, 5000, 70_000])))
+      const batches = Array.from({ length: 100 }, () =>
+        batchOf([valueOf()], { producerId: 1, producerEpoch: 0, baseSequence: 0 }),
+      )
+      const bytes = Buffer.concat(batches.map((batch, id) => produceMessage(id, 3, batch)))
+      const reader = new ProduceReader(partitionIds, 1 << 20)
+      const shared = new Uint8Array(65_536)
+      const areSame: boolean[] = []
+      let inPlaceCount = 0
+      for (let at = 0; at < bytes.length; ) {
+        const into = reader.room() ?? shared
+        if (into !== shared) inPlaceCount++
+        // An answer to an earlier batch makes the socket look again, between two reads.
+        reader.peek()
+        reader.keepRest()
+        const length = bytes.copy(into, 0, at, Math.min(bytes.length, at + random.between(1, 200_000)))
+        at += length
+        reader.push(into.subarray(0, length))
+        for (let one = reader.peek(); typeof one !== 'string'; one = reader.peek()) {
+          areSame.push(Buffer.compare(batches[one.token], one.bytes.subarray(one.start, one.start + one.length)) === 0)
+          reader.skip()
+        }
+        reader.keepRest()
+      }
+      expect(areSame).to.deep.equal(batches.map(() => true))
+      expect(inPlaceCount).to.be.above(0)
+    }))
 })
