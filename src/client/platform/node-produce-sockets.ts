@@ -37,7 +37,7 @@ export class NodeProduceSockets implements ProduceSockets {
     return [...this.sockets].some(({ isWaiting }) => isWaiting)
   }
 
-  /** A socket that doesn't open, as behind most HTTP proxies, costs only speed. The broker counts it. */
+  /** A socket that doesn't open, as behind some proxies, costs only speed. The broker counts it. */
   offered(body: ByteReader): void {
     this.open(readProduceSocketPush(body)).catch(() => undefined)
   }
