@@ -510,6 +510,7 @@ export class KafkaConnection implements KafkaCaller, Connection {
     this.pending.clear()
     this.replaceFetchSession(undefined)
     this.readAhead.discard()
+    this.countMemory()
     this.broker.bufferBudget.delete(this)
     this.broker.connections.delete(this)
     this.broker.commitConnections.delete(this)
