@@ -333,17 +333,18 @@ export function memoryBoundBytes(config: BrokerConfig, shardCount: number, conne
   const kafka = config.kafkaPort < 0 ? 0
     : rings - peerRings * shardCount + reader + kafkaWaitingBytes(config) + unpacked + 2 * config.maxKafkaBufferBytes
   return journals + rings + reader + config.maxInFlightBytes + unpacked + sockets + linkBytes(config) + kafka
-    + borrowedBytes(config, shardCount)
+    + shardCount * shardSocketBytes(config, shardCount, connectionCount)
 }
 
 /**
- * Each shard has batches that wait, reused buffers, rings that hold two of the lane's requests, and for each produce
- * socket an unfinished request and a waiting one.
+ * One shard's memory for its sockets. Its rings hold two of the lane's requests. Kafka's sockets add waiting batches
+ * and reused buffers. Each connection may have a produce socket, with an unfinished request and a waiting one.
  */
-function borrowedBytes({ kafkaPort, maxSocketsPerShard }: BrokerConfig, shardCount: number): number {
+function shardSocketBytes(config: BrokerConfig, shardCount: number, connectionCount: number): number {
+  const { kafkaPort, maxSocketsPerShard } = config
   if (maxSocketsPerShard === 0) return 0
-  const rings = ownRingBytes + (kafkaPort < 0 ? 1 : shardCount) * 2.25 * MiB
-  return shardCount * (2 * borrowedInFlightBytes + rings + maxSocketsPerShard * 4 * MiB)
+  const kafka = kafkaPort < 0 ? 0 : 2 * borrowedInFlightBytes + (shardCount - 1) * 2.25 * MiB
+  return ownRingBytes + 2.25 * MiB + kafka + Math.min(connectionCount, maxSocketsPerShard) * 4 * MiB
 }
 
 /** The Kafka listener stops reading at maxInFlightBytes. This leaves room for what it has read by then. */
