@@ -25,6 +25,7 @@ function surveyed(place: object = {}, code = 0) {
   const doorbell = new Doorbell(rings.doorbell)
   const router = { proxies: [proxy], shardNumberOf: () => 0, shardFor: () => ({ proxy }), flushShards: ignore }
   const image = { version: 1, partitionById: () => ({ topic: {}, partition: {}, ...place }) }
+  // The fakes have only what the watch uses.
   const watch = new PartitionWatch(router as unknown as Router, () => image as unknown as MetadataImage)
   let feedId = -1
   const serve = (): void => {

@@ -38,6 +38,7 @@ async function prefetched() {
   const readAhead = new ReadAhead(ignore)
   const fetches = { start: (_: unknown, sink: FetchSink) => sink.onBatches(block, 3, 0) }
   const broker = { router: { fetches }, bufferBudget: { fetchBytes: 8 << 20, isRoomy: true } }
+  // The fake has only what reading ahead uses.
   const call = { broker, caller: { readAhead, hold: ignore }, blocks: [] } as unknown as ListenerCall
   readAhead.start(call, [stateAt(0)], batch.length, 1 << 20)
   await readAhead.reading

@@ -27,7 +27,7 @@ export function shakeHands(raw: Socket, start: ProduceSocketStart, onOpen: (sock
       if (head.length > maxHeadBytes) return fail()
       if (!head.endsWith('\r\n\r\n')) return
       socket.off('data', onData)
-      // A secret gets one try, so the time of the comparison tells nothing.
+      // Each secret gets only one attempt, so the comparison needn't be constant-time.
       if (secretPattern.exec(head)?.[1] !== start.secret) return fail()
       socket.write(switched)
       onOpen(socket)
