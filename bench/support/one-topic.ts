@@ -24,6 +24,8 @@ export class OneTopic {
   private version = 1
   /** 2 and so on: of a topic made anew under the same name. */
   partitionId = 1
+  /** Further partitions get the following ids. The methods here use only the first. */
+  partitionCount = 1
 
   constructor(
     seed: number,
@@ -44,15 +46,18 @@ export class OneTopic {
   private imageWith(configs: Record<string, string>, isThere = true): MetadataImage {
     const { partitionId } = this
     const topicId = String(partitionId + 6).repeat(32)
-    const partition = { partition: 0, partitionId, leader: 0, leaderEpoch: 0, replicas: [0], isr: [0] }
+    const copies = { leader: 0, leaderEpoch: 0, replicas: [0], isr: [0] }
+    const partitions = Array.from({ length: this.partitionCount }, (_, partition) => ({
+      partition,
+      partitionId: partitionId + partition,
+      ...copies,
+    }))
     return new MetadataImage({
       version: ++this.version,
       clusterId: 'c1'.repeat(16),
       brokers: [],
-      topics: isThere
-        ? [{ topicId, name: 'one', configs: { 'segment.bytes': '65536', ...configs }, partitions: [partition] }]
-        : [],
-      nextPartitionId: partitionId + 1,
+      topics: isThere ? [{ topicId, name: 'one', configs: { 'segment.bytes': '65536', ...configs }, partitions }] : [],
+      nextPartitionId: partitionId + this.partitionCount,
       nextProducerId: 1000,
       deletedTopics: [],
     })
@@ -72,7 +77,7 @@ export class OneTopic {
   /** Deletes the topic and makes another of its name, both at once. */
   makeAnew(configs: Record<string, string>): void {
     this.broker.apply(this.imageWith({}, false))
-    this.partitionId++
+    this.partitionId += this.partitionCount
     this.alter(configs)
   }
 

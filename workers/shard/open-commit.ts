@@ -149,7 +149,7 @@ export class OpenCommit {
     this.completions.complete()
     metrics.answered()
     for (const partition of this.partitions) partition.reads.serve()
-    if (this.hasPartitions) this.bypass?.committed(this.partitions[0]!, openBytes)
+    if (this.hasPartitions) this.bypass?.committed(this.partitions, openBytes)
     this.partitions.length = 0
     filler.step()
   }

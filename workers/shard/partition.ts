@@ -141,6 +141,8 @@ export class Partition {
   isInCommit = false
   /** Bytes appended since the partition was opened. */
   appendedBytes = 0
+  /** How many of them JournalBypass has counted. */
+  talliedBytes = 0
   /** False once it has got a batch of a transaction or of a coordinator. Those always go through the journal. */
   hasOnlyPlainBatches = true
   private closedToTransactionsUntilMs = 0

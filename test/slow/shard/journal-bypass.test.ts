@@ -13,11 +13,15 @@ const largeBytes = 9000
 const recordsAt = 61
 
 class BusyTopic extends OneTopic {
-  /** The records of each acknowledged batch, by offset. */
-  readonly acknowledged = new Map<number, Uint8Array>()
+  /** The partition id, offset and records of each acknowledged batch. */
+  readonly acknowledged = new Set<[number, number, Uint8Array]>()
+  /** The partitions that `write` writes to. */
+  busyIds: number[]
 
-  constructor(seed: number) {
+  constructor(seed: number, partitionCount = 1) {
     super(seed)
+    this.partitionCount = partitionCount
+    this.busyIds = Array.from({ length: partitionCount }, (_, index) => index + 1)
     this.start({})
   }
 
@@ -25,33 +29,42 @@ class BusyTopic extends OneTopic {
     return this.broker.shards[0]!.shard.partitions.get(this.partitionId)!
   }
 
+  get bypassingIds() {
+    return [...this.broker.shards[0]!.shard.partitions].flatMap(([id, one]) => (one.isBypassing ? [id] : []))
+  }
+
+  get areAllBypassing() {
+    return this.busyIds.every((id) => this.bypassingIds.includes(id))
+  }
+
   get isDown() {
     return this.broker.failure !== undefined
   }
 
   write(valueBytes: number, syncThread: 'runs' | 'waits' = 'runs') {
-    const builder = new RecordBatchBuilder()
-    builder.append(null, this.random.bytes(valueBytes), this.broker.nowMs)
-    const batch = builder.finish()
-    let isAnswered = false
-    this.broker.produce(this.partitionId, batch, ({ code, offset }) => {
-      isAnswered = true
-      if (code === 0) this.acknowledged.set(offset, batch.subarray(recordsAt))
-    })
+    let answerCount = 0
+    for (const id of this.busyIds) {
+      const builder = new RecordBatchBuilder()
+      builder.append(null, this.random.bytes(valueBytes), this.broker.nowMs)
+      const batch = builder.finish()
+      this.broker.produce(id, batch, ({ code, offset }) => {
+        answerCount++
+        if (code === 0) this.acknowledged.add([id, offset, batch.subarray(recordsAt)])
+      })
+    }
     this.broker.turnAt(this.broker.nowMs + 1, syncThread)
-    this.broker.until(() => isAnswered || this.isDown, 'produce')
+    this.broker.until(() => answerCount === this.busyIds.length || this.isDown, 'produce')
   }
 
   /** The sync thread only runs when a write has to wait for it, so the journal fills up. */
   saturate(valueBytes = largeBytes) {
-    for (let left = 400; left > 0 && !this.partition.isBypassing && !this.isDown; left--)
-      this.write(valueBytes, 'waits')
+    for (let left = 400; left > 0 && !this.areAllBypassing && !this.isDown; left--) this.write(valueBytes, 'waits')
   }
 
   missing() {
-    return [...this.acknowledged].flatMap(([offset, records]) => {
+    return [...this.acknowledged].flatMap(([id, offset, records]) => {
       let bytes: Uint8Array | undefined
-      this.broker.fetch(this.partitionId, offset, (answer) => (bytes = answer.bytes))
+      this.broker.fetch(id, offset, (answer) => (bytes = answer.bytes))
       this.broker.until(() => bytes !== undefined, 'fetch')
       return Buffer.from(records).equals(bytes!.subarray(recordsAt, recordsAt + records.length)) ? [] : [offset]
     })
@@ -59,13 +72,13 @@ class BusyTopic extends OneTopic {
 }
 
 /** Goes in and out of the bypass until a fault at a random disk call, several times. Returns what was lost. */
-function play(seed: number) {
-  const one = new BusyTopic(seed)
+function play(seed: number, partitionCount: number) {
+  const one = new BusyTopic(seed, partitionCount)
   const { random } = one
   let crashesInBypass = 0
   for (let life = 0; life < 3; life++) {
     const fault = random.pick(['power cut', 'power cut', 'kill', 'EIO'] as const)
-    let callsLeft = random.between(1, 900)
+    let callsLeft = random.between(1, 900 * partitionCount)
     one.fault = () => (--callsLeft === 0 ? fault : undefined)
     try {
       for (let phase = 0; phase < 4 && !one.isDown; phase++) {
@@ -76,7 +89,7 @@ function play(seed: number) {
     } catch (error) {
       if (!(error instanceof PowerCut)) throw error
     }
-    if (one.partition.isBypassing) crashesInBypass++
+    if (one.areAllBypassing) crashesInBypass++
     one.fault = () => undefined
     if (fault === 'power cut') one.cutPower()
     else one.kill()
@@ -114,24 +127,53 @@ describe('a partition that saturates its shard', () => {
     expect(one.partition.isBypassing).to.equal(false)
   })
 
-  it('loses no acknowledged record to power cuts, kills and disk errors', () => {
-    let crashesInBypass = 0
-    for (const seed of seeds) {
-      const outcome = play(seed)
-      expect(outcome.missing, `seed ${seed}`).to.deep.equal([])
-      crashesInBypass += outcome.crashesInBypass
+  it('is joined by up to three others, but not by a quiet one', () => {
+    const one = new BusyTopic(5, 5)
+    for (const busyIds of [[1], [1, 2], [1, 2, 3, 4]]) {
+      one.busyIds = [5]
+      one.write(100)
+      one.busyIds = busyIds
+      one.saturate()
+      expect(one.bypassingIds).to.have.members(busyIds)
     }
-    expect(crashesInBypass).to.be.at.least(seeds.length)
+    one.busyIds = [5]
+    one.saturate()
+    expect([one.bypassingIds, one.missing()]).to.deep.equal([[5], []])
   })
 
-  it('would lose some without the sync of its segment', () => {
-    const restore = patch(SegmentedLog.prototype, 'syncRecords', () => () => undefined)
-    try {
-      expect(seeds.some((seed) => play(seed).missing.length > 0)).to.equal(true)
-    } finally {
-      restore()
+  it('stays in the journal among five, or if the further syncs would cost more than they save', () => {
+    for (const [partitionCount, valueBytes] of [
+      [5, largeBytes],
+      [4, 5000],
+    ]) {
+      const one = new BusyTopic(6, partitionCount)
+      for (let count = 0; count < 100; count++) {
+        one.write(valueBytes, 'waits')
+        expect(one.bypassingIds).to.deep.equal([])
+      }
     }
   })
+
+  for (const partitionCount of [1, 3]) {
+    it(`loses no acknowledged record to power cuts, kills and disk errors, as one of ${partitionCount}`, () => {
+      let crashesInBypass = 0
+      for (const seed of seeds) {
+        const outcome = play(seed, partitionCount)
+        expect(outcome.missing, `seed ${seed}`).to.deep.equal([])
+        crashesInBypass += outcome.crashesInBypass
+      }
+      expect(crashesInBypass).to.be.at.least(seeds.length)
+    })
+
+    it(`would lose some without the sync of its segment, as one of ${partitionCount}`, () => {
+      const restore = patch(SegmentedLog.prototype, 'syncRecords', () => () => undefined)
+      try {
+        expect(seeds.some((seed) => play(seed, partitionCount).missing.length > 0)).to.equal(true)
+      } finally {
+        restore()
+      }
+    })
+  }
 
   it('leaves none of its records in the journal, where recovery would take its segments for a copy', () => {
     for (const seed of seeds) {
