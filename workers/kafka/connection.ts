@@ -58,7 +58,7 @@ export class KafkaConnection implements KafkaCaller, Connection {
   readonly remoteAddress: string
   readonly login: Login
   readonly batches: BatchesInFlight
-  readonly readAhead = new ReadAhead(() => this.countMemory())
+  readonly readAhead: ReadAhead
   fetchSession: FetchSession | undefined
   /** Always 0: requests beyond the limits stay in the socket, so none has to be refused. */
   readonly inFlightRequests = 0
@@ -102,6 +102,7 @@ export class KafkaConnection implements KafkaCaller, Connection {
     this.socket = socket
     this.listener = origin.listener
     this.remoteAddress = origin.remoteAddress
+    this.readAhead = new ReadAhead(broker.router.blocks, () => this.countMemory())
     this.login = new Login(broker, this, origin.certificateName)
     this.batches = new BatchesInFlight(broker, this, this.clock.nowMs)
     const receive = (chunk: Uint8Array): void => this.receive(chunk)
@@ -110,6 +111,7 @@ export class KafkaConnection implements KafkaCaller, Connection {
     socket.on('close', () => {
       this.hasClientLeft = true
       this.isAbandoned ||= this.ownQuota?.isHolding === true
+      this.releaseSent()
       this.advance()
     })
   }
@@ -440,7 +442,7 @@ export class KafkaConnection implements KafkaCaller, Connection {
   /** Defers the next request to the next turn, so that a client with thousands of them doesn't delay others. */
   private progressed(): void {
     this.progressMs = performance.now()
-    if (this.socket.writableLength === 0) this.readAhead.allSent()
+    this.releaseSent()
     this.countMemory()
     if (this.loan?.isDraining === true && this.pending.length === 0) {
       if (this.socket.writableLength === 0) return this.loan.drained()
@@ -453,6 +455,10 @@ export class KafkaConnection implements KafkaCaller, Connection {
       this.isAdvanceDue = false
       this.advance()
     })
+  }
+
+  private releaseSent(): void {
+    if (this.pending.length === 0 && (this.hasClientLeft || this.socket.writableLength === 0)) this.readAhead.allSent()
   }
 
   countMemory(): void {
@@ -469,7 +475,7 @@ export class KafkaConnection implements KafkaCaller, Connection {
     this.loan?.review()
     this.traffic.refresh(nowMs)
     this.readAhead.review(nowMs)
-    if (this.socket.writableLength === 0) this.readAhead.allSent()
+    this.releaseSent()
     if (this.isInLine) this.progressMs = nowMs
     this.broker.bufferBudget.largeRequests.review(this, nowMs)
     if (this.wrongBroker.isSuspected && this.heldBytes === 0 && this.loan === undefined) {
@@ -510,6 +516,7 @@ export class KafkaConnection implements KafkaCaller, Connection {
     this.pending.clear()
     this.replaceFetchSession(undefined)
     this.readAhead.discard()
+    this.releaseSent()
     this.countMemory()
     this.broker.bufferBudget.delete(this)
     this.broker.connections.delete(this)

@@ -1,10 +1,12 @@
 /**
- * Serves reads behind the tail, copying whole batches from segment files straight into the front end's ring.
+ * Serves reads behind the tail, copying whole batches from segment files straight into the front end's ring, or into
+ * a block that it shares.
  * Runs on: read worker. Touches: segment files (read only), the front ends' rings.
  * Bytes up to the limit never change. If a segment is deleted before it is opened here, the front end asks the shard
  * again; an open one stays readable until it is closed. The front end also asks again if compaction replaced files
  * during the read, because the segment, its index and the limit may then not match.
  */
+import { headroomBytes } from '#core/base/bytes/block-pool.js'
 import { decodeUtf8 } from '#core/base/bytes/utf8.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { FrontEndChange, RingPair } from '#core/threads/mailbox/control.js'
@@ -30,6 +32,7 @@ interface FrontEnd {
   readonly requests: RingConsumer
   readonly replies: RingProducer
   readonly doorbell: Doorbell
+  readonly blocks: readonly DataView[]
   /** True if the next answer didn't fit. Any answer fits into an empty ring. */
   isFull: boolean
 }
@@ -89,7 +92,7 @@ export class ReadLoop {
   }
 
   /** Returns false if the answer has no space yet. */
-  private serve({ requests, replies }: FrontEnd): boolean {
+  private serve({ requests, replies, blocks }: FrontEnd): boolean {
     const at = requests.bodyPosition
     const view = requests.view
     const requestId = view.getUint32(at + requestIdAt, true)
@@ -105,15 +108,17 @@ export class ReadLoop {
         maxBytes: view.getUint32(at + ColdReadRequest.maxBytesAt, true),
       }
       const range = this.reader.find(path, partitionId, wanted, rewrites)
+      const offered = blocks[view.getInt32(at + ColdReadRequest.blockAt, true)]
+      const block = range.lengthBytes <= (offered?.byteLength ?? 0) ? offered : undefined
       // From here on only the open file is read, and that never changes.
-      if (this.rewrites.of(partitionId) === rewrites) return this.reply(replies, requestId, 0, range)
-      return this.reply(replies, requestId, segmentRewritten, undefined)
+      if (this.rewrites.of(partitionId) === rewrites) return this.reply(replies, requestId, 0, range, block)
+      return this.reply(replies, requestId, segmentRewritten)
     } catch (error) {
-      if (this.rewrites.of(partitionId) !== rewrites) return this.reply(replies, requestId, segmentRewritten, undefined)
+      if (this.rewrites.of(partitionId) !== rewrites) return this.reply(replies, requestId, segmentRewritten)
       // If the shard has named the file twice, it should exist.
       const isRepeated = view.getUint32(at + ColdReadRequest.isRepeatedAt, true) === 1
       const isGone = !isRepeated && systemErrorCode(error) === 'ENOENT'
-      return this.reply(replies, requestId, isGone ? segmentGone : this.codeOf(error, partitionId), undefined)
+      return this.reply(replies, requestId, isGone ? segmentGone : this.codeOf(error, partitionId))
     }
   }
 
@@ -127,8 +132,8 @@ export class ReadLoop {
     return code
   }
 
-  private reply(replies: RingProducer, requestId: number, code: number, range: FoundRange | undefined): boolean {
-    const spaceBytes = range?.lengthBytes ?? 0
+  private reply(replies: RingProducer, requestId: number, code: number, range?: FoundRange, block?: DataView): boolean {
+    const spaceBytes = block === undefined ? (range?.lengthBytes ?? 0) : 0
     const wasEmpty = replies.isEmpty()
     const at = replies.claim(ReplyType.coldRead, ColdReadReply.bytesAt + spaceBytes)
     if (at < 0 && !wasEmpty) return false
@@ -137,16 +142,17 @@ export class ReadLoop {
     view.setUint32(at + requestIdAt, requestId, true)
     view.setInt32(at + errorCodeAt, code, true)
     view.setUint32(at + ColdReadReply.lengthAt, 0, true)
-    if (range !== undefined) this.readInto(range, view, at)
+    view.setUint32(at + ColdReadReply.isInBlockAt, block === undefined ? 0 : 1, true)
+    if (range !== undefined) this.readInto(range, view, at, block)
     replies.publish()
     return true
   }
 
   /** A disk error fails only this read. */
-  private readInto(range: FoundRange, view: DataView, at: number): void {
+  private readInto(range: FoundRange, view: DataView, at: number, block: DataView | undefined): void {
     const { partitionId, position, segment } = range
     try {
-      const lengthBytes = this.reader.read(range, view, at + ColdReadReply.bytesAt)
+      const lengthBytes = this.reader.read(range, block ?? view, block === undefined ? at + ColdReadReply.bytesAt : 0)
       view.setUint32(at + ColdReadReply.lengthAt, lengthBytes, true)
       if (lengthBytes === 0) {
         throw new StreamBusError('SEGMENT_DAMAGED', `${segment.path} ends within the batch at byte ${position}`)
@@ -163,6 +169,7 @@ function frontEndOf(id: number, pair: RingPair): FrontEnd {
     requests: new RingConsumer(pair.requests),
     replies: new RingProducer(pair.replies),
     doorbell: new Doorbell(pair.doorbell),
+    blocks: (pair.blocks ?? []).map((memory) => new DataView(memory, headroomBytes)),
     isFull: false,
   }
 }

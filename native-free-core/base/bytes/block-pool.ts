@@ -19,6 +19,8 @@ export interface Block {
   readonly view: DataView
   readonly start: number
   end: number
+  /** The free list that takes the block back, if it isn't the pool's own. */
+  readonly home?: Block[]
 }
 
 export class BlockPool {
@@ -35,6 +37,7 @@ export class BlockPool {
   }
 
   release(block: Block): void {
+    if (block.home !== undefined) return addOnce(block.home, block)
     if (this.kept.add(block)) return
     const maxBytes = spareBytesFor(block.bytes.length)
     let spare = this.spares.get(maxBytes)?.deref()
@@ -63,13 +66,15 @@ class FreeBlocks {
     if (size > this.leftBytes) return false
     const blocks = this.bySize.get(size)
     if (blocks === undefined) this.bySize.set(size, [block])
-    else {
-      assert(!blocks.includes(block), 'a block is released twice')
-      blocks.push(block)
-    }
+    else addOnce(blocks, block)
     this.leftBytes -= size
     return true
   }
+}
+
+function addOnce(free: Block[], block: Block): void {
+  assert(!free.includes(block), 'a block is released twice')
+  free.push(block)
 }
 
 function spareBytesFor(size: number): number {

@@ -160,8 +160,8 @@ export const brokerConfigTable = {
     'Write large amounts to segments without the page cache, where the system supports it. Use false if consumers '
     + 'often read records that have just left the journal.'),
   journalBypass: booleanRow(true,
-    'While one partition keeps a shard\'s disk busy, sync its records in its segment instead of the journal, so that '
-    + 'they are written once. Not in a cluster.'),
+    'While up to four partitions keep a shard\'s disk busy, sync their records in their segments instead of the '
+    + 'journal, so that they are written once. Not in a cluster.'),
   settleStartPercent: integerRow(25, 1, 90, 'percent',
     'How full a journal gets before its records move to segments.'),
   settleBytesInFlight: integerRow(8 * MiB, MiB, GiB, 'bytes',
@@ -301,6 +301,10 @@ export function journalBytesOf(journalMemoryBytes: number, shardCount: number): 
 /** The ring of requests to the read thread. */
 export const readRequestRingBytes = MiB
 
+/** The blocks that the Kafka thread shares with the read thread. Each takes memory from its first use. */
+export const readBlockCount = 4
+export const readBlockBytes = 4 * MiB
+
 /** Holds twice the largest read, which is 1 MiB plus a batch. A batch is no larger than half a request ring. */
 export function readReplyRingBytes(requestRingBytes: number): number {
   return 2 ** Math.ceil(Math.log2(2 * (MiB + requestRingBytes / 2)))
@@ -332,6 +336,7 @@ export function memoryBoundBytes(config: BrokerConfig, shardCount: number, conne
   const unpacked = 2 * defaultMaxDecompressedBytes
   const kafka = config.kafkaPort < 0 ? 0
     : rings - peerRings * shardCount + reader + kafkaWaitingBytes(config) + unpacked + 2 * config.maxKafkaBufferBytes
+      + readBlockCount * readBlockBytes
   return journals + rings + reader + config.maxInFlightBytes + unpacked + sockets + linkBytes(config) + kafka
     + shardCount * shardSocketBytes(config, shardCount, connectionCount)
 }

@@ -85,6 +85,8 @@ export interface FetchOptions {
   readonly archiveWaitMs?: number
   /** The most that is read from a segment. The default is 1 MiB. */
   readonly maxColdBytes?: number | undefined
+  /** See ColdRead. */
+  readonly mayShareBlock?: boolean
   /** See FetchFlag.local. */
   readonly isLocal?: boolean
 }
@@ -177,12 +179,20 @@ export class Fetch implements ReplyHandler, ColdRead {
     return Math.min(this.maxBytes, this.options.maxColdBytes ?? usualColdBytes)
   }
 
+  get mayShareBlock(): boolean {
+    return this.options.mayShareBlock === true
+  }
+
   onReply(replies: RingConsumer): void {
     this.service.onReply(this, replies)
   }
 
   onRead(code: number, bytes: Uint8Array, start: number, end: number): void {
     this.service.onRead(this, code, bytes, start, end)
+  }
+
+  onBlock(block: Block): void {
+    this.service.onBlock(this, block)
   }
 }
 
@@ -444,24 +454,32 @@ export class FetchService {
   }
 
   onRead(fetch: Fetch, code: number, bytes: Uint8Array, start: number, end: number): void {
-    this.metrics.readCold(end - start)
-    if (fetch.isCancelled) return
-    // This thread knew of the deletion before any shard moved the folder, so the file was either missing or belonged to
-    // another topic with the same name.
-    if (!this.isKnown(fetch.partitionId)) {
-      return fetch.sink.onFetchError(unknownTopicId, fetch.highWatermark, fetch.logStartOffset)
-    }
-    if (code === segmentRewritten) return this.send(fetch, 'now')
-    if (code === segmentGone) {
-      fetch.gonePath = fetch.path
-      return this.send(fetch, 'now')
-    }
-    if (code !== 0) return fetch.sink.onFetchError(code, fetch.highWatermark, fetch.logStartOffset)
-    // Others may have filled the socket while the file was read.
-    if (!fetch.sink.canTake(end - start)) return fetch.sink.keepBack(fetch)
+    if (!this.acceptRead(fetch, code, end - start)) return
     const block = this.blocks.take(end - start)
     copyBytes(bytes.subarray(start, end), block.bytes, block.start)
     deliver(fetch, block)
+  }
+
+  onBlock(fetch: Fetch, block: Block): void {
+    if (this.acceptRead(fetch, 0, block.end - block.start)) deliver(fetch, block)
+    else this.blocks.release(block)
+  }
+
+  /** Returns whether to deliver the batches. If not, it has ended, repeated or held back the fetch. */
+  private acceptRead(fetch: Fetch, code: number, lengthBytes: number): boolean {
+    const { sink, highWatermark, logStartOffset } = fetch
+    this.metrics.readCold(lengthBytes)
+    if (fetch.isCancelled) return false
+    if (code === segmentGone) fetch.gonePath = fetch.path
+    // This thread knew of the deletion before any shard moved the folder, so the file was either missing or belonged to
+    // another topic with the same name.
+    if (!this.isKnown(fetch.partitionId)) sink.onFetchError(unknownTopicId, highWatermark, logStartOffset)
+    else if (code === segmentRewritten || code === segmentGone) this.send(fetch, 'now')
+    else if (code !== 0) sink.onFetchError(code, highWatermark, logStartOffset)
+    // Others may have filled the socket while the file was read.
+    else if (!sink.canTake(lengthBytes)) sink.keepBack(fetch)
+    else return true
+    return false
   }
 }
 

@@ -1,9 +1,10 @@
 /**
  * The sending end of the read thread's ring: reads of segment files, in order.
- * Runs on: front-end threads. Touches: the read thread's two rings and its doorbell.
+ * Runs on: front-end threads. Touches: the read thread's two rings, its doorbell and the shared blocks.
  * Several reads are in the ring, so that the thread doesn't sleep between them. If an answer doesn't fit, the thread
  * waits until the reply ring is empty, and is woken from here.
  */
+import { type Block, headroomBytes } from '#core/base/bytes/block-pool.js'
 import { encodeUtf8 } from '#core/base/bytes/utf8.js'
 import {
   ColdReadReply,
@@ -34,6 +35,8 @@ export interface ColdRead {
   readonly endOffset: number
   /** The read returns about this much, or one batch. */
   readonly coldBytes: number
+  /** Whether it may get a shared block. There are few, and one that isn't released is lost for good. */
+  readonly mayShareBlock: boolean
   /** Nobody waits for it any more. */
   readonly isCancelled: boolean
   /**
@@ -41,24 +44,36 @@ export interface ColdRead {
    * bytes.
    */
   onRead(code: number, bytes: Uint8Array, start: number, end: number): void
+  /** Called in place of `onRead` if the batches are in a shared block, which the receiver then owns. */
+  onBlock(block: Block): void
 }
 
 export interface ReadRings {
   readonly requests: SharedArrayBuffer
   readonly replies: SharedArrayBuffer
   readonly doorbell: SharedArrayBuffer
+  /** Large reads go straight into these, which saves the copy out of the ring. */
+  readonly blocks?: readonly SharedArrayBuffer[]
+}
+
+interface SentRead {
+  readonly read: ColdRead
+  readonly block: Block | undefined
 }
 
 const maxReadsInRing = 16
 /** Small answers share a turn of the event loop up to this size. A turn for each makes a get by key a fifth slower. */
 const turnBytes = 128 * 1024
+const sharedFromBytes = 512 * 1024
 const nothing = new Uint8Array(0)
 
 export class ReadProxy implements ReplySource {
   private readonly start: () => ReadRings
   private rings: { requests: RingProducer; replies: RingConsumer; doorbell: Doorbell } | undefined
   private readonly queue: WaitingFetches<ColdRead>
-  private readonly sent: ColdRead[] = []
+  private readonly sent: SentRead[] = []
+  private readonly blocks: Block[] = []
+  private readonly freeBlocks: Block[] = []
   private needsRing = false
 
   /** `start` is called at the first cold read: most brokers read at the tail for a long time. */
@@ -88,7 +103,14 @@ export class ReadProxy implements ReplySource {
       const code = replies.view.getInt32(at + errorCodeAt, true)
       const start = at + ColdReadReply.bytesAt
       const lengthBytes = replies.view.getUint32(at + ColdReadReply.lengthAt, true)
-      this.sent.shift()?.onRead(code, replies.bytes, start, start + lengthBytes)
+      const { read, block } = this.sent.shift()!
+      if (block !== undefined && code === 0 && replies.view.getUint32(at + ColdReadReply.isInBlockAt, true) === 1) {
+        block.end = block.start + lengthBytes
+        read.onBlock(block)
+      } else {
+        if (block !== undefined) this.freeBlocks.push(block)
+        read.onRead(code, replies.bytes, start, start + lengthBytes)
+      }
       replies.release()
       takenBytes += lengthBytes
     }
@@ -134,14 +156,21 @@ export class ReadProxy implements ReplySource {
     view.setFloat64(at + ColdReadRequest.highWatermarkAt, read.endOffset, true)
     view.setUint32(at + ColdReadRequest.isRepeatedAt, read.isRepeated ? 1 : 0, true)
     view.setUint32(at + ColdReadRequest.rewritesAt, read.rewrites, true)
+    const block = read.mayShareBlock && read.coldBytes >= sharedFromBytes ? this.freeBlocks.pop() : undefined
+    view.setInt32(at + ColdReadRequest.blockAt, block === undefined ? -1 : this.blocks.indexOf(block), true)
     requests.bytes.set(path, at + ColdReadRequest.pathAt)
     requests.publish()
-    this.sent.push(read)
+    this.sent.push({ read, block })
     this.needsRing = true
   }
 
   private open(): { requests: RingProducer; replies: RingConsumer; doorbell: Doorbell } {
-    const { requests, replies, doorbell } = this.start()
+    const { requests, replies, doorbell, blocks = [] } = this.start()
+    for (const memory of blocks) {
+      const bytes = new Uint8Array(memory)
+      this.blocks.push({ bytes, view: new DataView(memory), start: headroomBytes, end: 0, home: this.freeBlocks })
+    }
+    this.freeBlocks.push(...this.blocks)
     return {
       requests: new RingProducer(requests),
       replies: new RingConsumer(replies),

@@ -18,6 +18,8 @@ export interface RingPair {
   readonly replies: SharedArrayBuffer
   /** The front end's doorbell: rung after a reply. */
   readonly doorbell: SharedArrayBuffer
+  /** For the read thread, which writes one only between a request that names it and the reply. */
+  readonly blocks?: readonly SharedArrayBuffer[]
 }
 
 /** What a shard shares with every front end. */

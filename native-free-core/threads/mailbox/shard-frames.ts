@@ -161,10 +161,12 @@ export const ColdReadRequest = {
   highWatermarkAt: 32,
   isRepeatedAt: 40,
   rewritesAt: 44,
-  pathAt: 48,
+  /** i32: the index of a shared block that may take the batches, or -1. */
+  blockAt: 48,
+  pathAt: 52,
 } as const
-/** From the read thread: request id, error code, then length u32 @8, the bytes @16. */
-export const ColdReadReply = { lengthAt: 8, bytesAt: 16 } as const
+/** From the read thread: request id, error code, then length u32 @8, and the bytes @16 unless the block has them. */
+export const ColdReadReply = { lengthAt: 8, isInBlockAt: 12, bytesAt: 16 } as const
 /**
  * Sent instead of an error code if the segment was deleted after the shard had named it. Fetch again. The shard moves
  * the log start before it touches a file, so it reports where the records are now, or that they are gone.

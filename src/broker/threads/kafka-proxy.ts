@@ -2,6 +2,7 @@
  * The main thread's proxy for the Kafka worker: its ports, its memory, and the addresses announced to other brokers.
  * Runs on: main, only with kafkaPort. Touches: the worker, through FrontEndProxy.
  */
+import { readBlockCount } from '#core/base/config/broker-config.js'
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import type { EventLoop } from '#core/frontend/event-loop.js'
 import { addressText } from '#core/frontend/workers/advertised.js'
@@ -39,6 +40,7 @@ export class KafkaProxy extends FrontEndProxy<KafkaListening> {
     return {
       requestBytes: requestRingBytes,
       writesBatches: true,
+      readBlockCount,
       replyBytes: replyRingBytes,
       moreHeapBytes: 2 * maxKafkaBufferBytes,
     }

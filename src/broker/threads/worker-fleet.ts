@@ -10,7 +10,12 @@
  */
 import { peerRingBytes } from '#core/base/config/buffer-sizes.js'
 import type { Uuid } from '#core/base/bytes/uuid.js'
-import { type BrokerConfig, readReplyRingBytes, readRequestRingBytes } from '#core/base/config/broker-config.js'
+import {
+  type BrokerConfig,
+  readBlockBytes,
+  readReplyRingBytes,
+  readRequestRingBytes,
+} from '#core/base/config/broker-config.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { pageAlignedMemory } from '#core/base/bytes/page-aligned-memory.js'
 import { journalPositionsBytes } from '#core/storage/journal/journal-reader.js'
@@ -105,6 +110,8 @@ export interface FrontEndRings {
   /** Whether its requests may be as large as the largest batch. */
   readonly writesBatches?: boolean
   readonly replyBytes: number
+  /** How many blocks it shares with the read thread. */
+  readonly readBlockCount?: number
   /** Heap in addition to what every front end gets. */
   readonly moreHeapBytes?: number
 }
@@ -471,13 +478,14 @@ export class WorkerFleet {
     return this.openReader(0, this.options.mainDoorbell)
   }
 
-  private openReader(id: number, frontEndDoorbell: SharedArrayBuffer): ReadRings {
+  private openReader(id: number, frontEndDoorbell: SharedArrayBuffer, blockCount = 0): ReadRings {
     const requests = createRing(readRequestRingBytes)
     const replies = createRing(readReplyRingBytes(this.options.config.requestRingBytes), largestFrameBytes)
-    const rings: RingPair = { requests, replies, doorbell: frontEndDoorbell }
+    const blocks = Array.from({ length: blockCount }, () => new SharedArrayBuffer(readBlockBytes))
+    const rings: RingPair = { requests, replies, blocks, doorbell: frontEndDoorbell }
     this.read ??= this.spawnReader()
     this.sendToReader({ kind: 'openFrontEnd', id, rings })
-    return { requests, replies, doorbell: this.read.doorbell }
+    return { requests, replies, blocks, doorbell: this.read.doorbell }
   }
 
   private spawnReader(): { readonly worker: WorkerThread; readonly doorbell: SharedArrayBuffer } {
@@ -495,7 +503,7 @@ export class WorkerFleet {
   }
 
   /** Rings for a front end in a thread of its own. All shards must have started. */
-  private openFrontEnd({ requestBytes, writesBatches, replyBytes }: FrontEndRings): FrontEndChannel {
+  private openFrontEnd({ requestBytes, writesBatches, replyBytes, readBlockCount }: FrontEndRings): FrontEndChannel {
     const id = this.nextFrontEnd++
     const doorbell = createDoorbell()
     const shards = this.shards.map((handle) => {
@@ -504,7 +512,7 @@ export class WorkerFleet {
       this.sendToShard(handle, { kind: 'openFrontEnd', id, rings: { ...rings, doorbell } })
       return { ...handle.channel, ...rings }
     })
-    return { id, doorbell, shards, reader: this.openReader(id, doorbell), metrics: this.takeMetrics() }
+    return { id, doorbell, shards, reader: this.openReader(id, doorbell, readBlockCount), metrics: this.takeMetrics() }
   }
 
   private takeMetrics(): SharedArrayBuffer {

@@ -57,6 +57,18 @@ describe('fetches from segments', () => {
     expect(codes).to.deep.equal([])
   })
 
+  for (const why of ['cancelled', 'deleted', 'full']) {
+    it(`give a shared block back if nobody takes it: ${why}`, () => {
+      const block = { ...new BlockPool().take(70), home: [] }
+      const sink = { canTake: () => why !== 'full', keepBack: () => undefined, onFetchError: () => undefined }
+      const fetch = service.start({ partitionId: 1, offset: 0, maxBytes: 100, minBytes: 0, maxWaitMs: 0 }, sink)
+      if (why === 'cancelled') service.cancel(fetch)
+      if (why === 'deleted') known.clear()
+      fetch.onBlock(block)
+      expect(block.home).to.have.members([block])
+    })
+  }
+
   it('ask the shard again when the segment was deleted before it was read', () => {
     expect(fetchAndRead(segmentGone, new Uint8Array(0))).to.deep.equal({ blocks: [], codes: [] })
     expect(sentCount).to.equal(2)

@@ -30,12 +30,14 @@ function stateAt(fetchOffset: number): FetchPartitionState {
 
 /** Reads a log of three batches ahead. `respond` takes one of them. */
 async function prefetched() {
-  const block = new BlockPool().take(3 * batch.length)
+  const released = []
+  const pool = new BlockPool()
+  const block = { ...pool.take(3 * batch.length), home: released }
   for (const offset of [0, 1, 2]) {
     block.bytes.set(batch, block.start + offset * batch.length)
     assignBatch(block.view, block.start + offset * batch.length, offset, 0)
   }
-  const readAhead = new ReadAhead(ignore)
+  const readAhead = new ReadAhead(pool, ignore)
   const fetches = { start: (_: unknown, sink: FetchSink) => sink.onBatches(block, 3, 0) }
   const broker = { router: { fetches }, bufferBudget: { fetchBytes: 8 << 20, isRoomy: true } }
   // The fake has only what reading ahead uses.
@@ -47,19 +49,19 @@ async function prefetched() {
     await new FetchReader(call, ready, batch.length).run()
     readAhead.start(call, ready, batch.length, batch.length)
   }
-  return { readAhead, respond, released: call.blocks }
+  return { readAhead, respond, released }
 }
 
 describe('a block that was read ahead', () => {
-  it('is released with its last response, and counts until that is sent', async () => {
+  it('counts until its last response is sent, and is released then', async () => {
     const { readAhead, respond, released } = await prefetched()
     for (const offset of [0, 1]) await respond(offset)
     readAhead.allSent()
     expect([released.length, readAhead.sizeBytes]).to.deep.equal([0, 3 * batch.length])
     await respond(2)
-    expect([released.length, readAhead.sizeBytes]).to.deep.equal([1, 2 * batch.length])
+    expect([released.length, readAhead.sizeBytes]).to.deep.equal([0, 2 * batch.length])
     readAhead.allSent()
-    expect(readAhead.sizeBytes).to.equal(0)
+    expect([released.length, readAhead.sizeBytes]).to.deep.equal([1, 0])
   })
 
   it('still counts after it has expired, while the socket has a part of it', async () => {
@@ -69,6 +71,12 @@ describe('a block that was read ahead', () => {
     expect(readAhead.batchesFor(stateAt(1))).to.equal(undefined)
     expect([released.length, readAhead.sizeBytes]).to.deep.equal([0, 2 * batch.length])
     readAhead.allSent()
-    expect(readAhead.sizeBytes).to.equal(0)
+    expect([released.length, readAhead.sizeBytes]).to.deep.equal([1, 0])
+  })
+
+  it('is released at once if no response has a part of it', async () => {
+    const { readAhead, released } = await prefetched()
+    readAhead.discard()
+    expect([released.length, readAhead.sizeBytes]).to.deep.equal([1, 0])
   })
 })

@@ -139,6 +139,7 @@ export class FetchReader {
         keepsAborted: true,
         archiveWaitMs,
         maxColdBytes: this.prefetch?.maxReadBytes,
+        mayShareBlock: this.prefetch !== undefined,
       }
       broker.router.fetches.start(options, sink)
     }

@@ -7,7 +7,8 @@
  * Agreed records never change, so a read can't become wrong. Each fetch still checks rights, the lead and the log's
  * start, and takes only what matches its offsets and limits.
  */
-import { type Block, headroomBytes } from '#core/base/bytes/block-pool.js'
+import { type Block, type BlockPool, headroomBytes } from '#core/base/bytes/block-pool.js'
+import { readBlockBytes } from '#core/base/config/broker-config.js'
 import type { AbortedRange } from '#core/storage/transactions/aborted.js'
 import type { ListenerCall } from '../api.js'
 import type { FetchPartitionState } from './fetch-partition.js'
@@ -20,8 +21,7 @@ const keptMs = 1000
 /** After a read that was of no use, this many responses go without one. */
 const pauseCount = 16
 const maxResponsesAhead = 4
-/** Fills a block of the pool. */
-const maxReadBytes = (4 << 20) - headroomBytes
+const maxReadBytes = readBlockBytes - headroomBytes
 
 export class ReadAhead {
   /** Counts towards the connection's memory. */
@@ -32,10 +32,13 @@ export class ReadAhead {
   private readonly prefetched = new Map<number, PrefetchedBatches>()
   /** The part of `sizeBytes` that only unsent responses keep in memory. */
   private pinnedBytes = 0
+  private readonly pinned: Block[] = []
   private pauseLeft = 0
+  private readonly blocks: BlockPool
   private readonly onResize: () => void
 
-  constructor(onResize: () => void) {
+  constructor(blocks: BlockPool, onResize: () => void) {
+    this.blocks = blocks
     this.onResize = onResize
   }
 
@@ -67,8 +70,6 @@ export class ReadAhead {
       const batches = this.prefetched.get(one.partitionId)
       if (batches?.isUsedUp === false) continue
       if (batches !== undefined) {
-        // Responses leave in order, so the socket is done with the block when it has sent this one.
-        if (batches.pooled !== undefined) call.blocks.push(batches.pooled)
         this.delete(one.partitionId)
         totalBytes = responseCount * maxBytes
       }
@@ -88,7 +89,7 @@ export class ReadAhead {
       const batches = new PrefetchedBatches(read, block, aborted)
       // A request may name a partition twice.
       const isKept = !batches.isUsedUp && !this.prefetched.has(read.partitionId)
-      if (!isKept || batches.pooled === undefined) call.broker.router.blocks.release(block)
+      if (!isKept || batches.pooled === undefined) this.blocks.release(block)
       if (!isKept) return
       this.prefetched.set(read.partitionId, batches)
       this.resize(this.sizeBytes + batches.sizeBytes)
@@ -109,17 +110,23 @@ export class ReadAhead {
     for (const partitionId of this.prefetched.keys()) this.delete(partitionId)
   }
 
-  /** Call it when the socket has nothing left to send. */
+  /** Call it when the socket has nothing left to send, and no response is being built. */
   allSent(): void {
+    while (this.pinned.length > 0) this.blocks.release(this.pinned.pop()!)
     if (this.pinnedBytes === 0) return
     this.resize(this.sizeBytes - this.pinnedBytes)
     this.pinnedBytes = 0
   }
 
-  /** The block doesn't return to the pool here, because the socket may still be sending a part of it. */
   private delete(partitionId: number): boolean {
     const batches = this.prefetched.get(partitionId)
     if (batches === undefined) return false
+    const { pooled } = batches
+    if (pooled !== undefined) {
+      // An unsent response may still refer to a part of it.
+      if (batches.largestPartBytes > 0) this.pinned.push(pooled)
+      else this.blocks.release(pooled)
+    }
     this.pinnedBytes += batches.pinnedBytes
     this.resize(this.sizeBytes - batches.sizeBytes + batches.pinnedBytes)
     return this.prefetched.delete(partitionId)
