@@ -17,6 +17,7 @@ const shareToBegin = 0.9
 const shareToStay = 0.5
 /** Their syncs run one after the other, and every answer of the commit waits for all. */
 const maxPartitions = 4
+const maxQuietReviews = 8
 
 /** What a partition has written since the last review. */
 interface Tally {
@@ -29,9 +30,11 @@ export class JournalBypass {
   private readonly volatileRing: Journal
   private readonly settler: Settler
   private readonly largeBytes: number
-  /** The partitions that bypass the journal, or are switching. They leave together, because each switch is a pause. */
-  private members: Partition[] = []
-  /** Of the members, and of partitions with a large write. */
+  /** The partitions that bypass the journal or are switching, and for how many reviews each has been quiet. */
+  private readonly members = new Map<Partition, number>()
+  /** They join if that pays at the next review too. Each switch is a pause, so a passing load must not cause one. */
+  private candidates: Partition[] = []
+  /** Of members, candidates, and partitions with a large write. */
   private readonly tallies = new Map<Partition, Tally>()
   private commitCount = 0
   private committedBytes = 0
@@ -48,7 +51,7 @@ export class JournalBypass {
     for (const partition of partitions) this.count(partition)
     this.committedBytes += sizeBytes
     if (++this.commitCount < commitsPerReview) return
-    if (this.members.length > 0 || this.tallies.size > 0) {
+    if (this.members.size + this.candidates.length + this.tallies.size > 0) {
       this.review()
       this.tallies.clear()
     }
@@ -62,31 +65,44 @@ export class JournalBypass {
     if (tally !== undefined) {
       tally.sizeBytes += sizeBytes
       tally.commitCount++
-    } else if (sizeBytes >= this.largeBytes / 2 || partition.isBypassing) {
+    } else if (sizeBytes >= this.largeBytes / 2 || partition.isBypassing || this.candidates.includes(partition)) {
       this.tallies.set(partition, { sizeBytes, commitCount: 1 })
     }
   }
 
   private review(): void {
-    this.members = this.members.filter((one) => this.settler.isHere(one) && (one.isBypassing || one.isSwitching))
-    if (this.members.some(({ isSwitching }) => isSwitching)) return
-    // Writes wait while the journal is settled, so add members only when settling holds them up anyway.
-    if (this.settler.isUnderPressure && this.addMembers()) return
-    if (!this.pays(this.members, shareToStay, this.largeBytes / 2)) for (const one of this.members) this.end(one)
+    const { settler, largeBytes } = this
+    for (const one of this.members.keys()) {
+      if (!settler.isHere(one) || !(one.isBypassing || one.isSwitching)) this.members.delete(one)
+    }
+    const members = [...this.members.keys()]
+    const candidates = this.candidates.splice(0).filter((one) => this.mayBegin(one))
+    if (members.some(({ isSwitching }) => isSwitching)) return
+    const isConfirmed = candidates.length > 0 && this.pays([...members, ...candidates], shareToBegin, largeBytes)
+    // Writes wait while the journal is settled, so begin only when a large round is due anyway.
+    if (isConfirmed && settler.isUnderPressure) {
+      for (const one of candidates) this.begin(one)
+      return
+    }
+    this.candidates = this.candidatesBeside(members)
+    const isPaying = this.pays(members, shareToStay, largeBytes / 2)
+    for (const [one, quietCount] of this.members) {
+      const { sizeBytes = 0, commitCount = 1 } = this.tallies.get(one) ?? {}
+      this.members.set(one, sizeBytes / commitCount < largeBytes / 2 ? quietCount + 1 : 0)
+      if (!isPaying || this.members.get(one) === maxQuietReviews) this.end(one)
+    }
   }
 
-  /** Adds the fewest partitions with which the bypass pays. Returns false if there are no such. */
-  private addMembers(): boolean {
-    const chosen = [...this.members]
+  /** Returns the fewest further partitions with which the bypass would pay, or none. */
+  private candidatesBeside(members: readonly Partition[]): Partition[] {
+    const chosen = [...members]
     const others = [...this.tallies].filter(([one]) => this.mayBegin(one))
     others.sort(([, one], [, other]) => one.sizeBytes - other.sizeBytes)
     while (!this.pays(chosen, shareToBegin, this.largeBytes)) {
-      if (chosen.length === maxPartitions || others.length === 0) return false
+      if (chosen.length === maxPartitions || others.length === 0) return []
       chosen.push(others.pop()![0])
     }
-    for (const one of chosen.slice(this.members.length)) this.settler.switchRing(one, this.volatileRing)
-    this.members = chosen
-    return true
+    return chosen.slice(members.length)
   }
 
   private pays(partitions: readonly Partition[], share: number, bytesPerSync: number): boolean {
@@ -102,6 +118,11 @@ export class JournalBypass {
     const { ring, hasOnlyPlainBatches, isSwitching } = partition
     const fits = this.volatileRing.largestEntryBytes >= ring.largestEntryBytes
     return ring.isDurable && hasOnlyPlainBatches && !isSwitching && fits && this.settler.isHere(partition)
+  }
+
+  private begin(partition: Partition): void {
+    this.members.set(partition, 0)
+    this.settler.switchRing(partition, this.volatileRing)
   }
 
   /** Brings the partition back into the journal. */

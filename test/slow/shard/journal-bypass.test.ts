@@ -154,6 +154,24 @@ describe('a partition that saturates its shard', () => {
     }
   })
 
+  it('stays in the journal while the load moves from one partition to the next', () => {
+    const one = new BusyTopic(7, 8)
+    for (let count = 0; count < 200; count++) {
+      one.busyIds = [1 + ((count >> 2) % 8)]
+      one.write(largeBytes, 'waits')
+      expect(one.bypassingIds).to.deep.equal([])
+    }
+  })
+
+  it('returns to the journal alone when it has gone quiet beside a busy one', () => {
+    const one = new BusyTopic(8, 2)
+    one.saturate()
+    expect(one.bypassingIds).to.deep.equal([1, 2])
+    one.busyIds = [1]
+    for (let count = 0; count < 200; count++) one.write(largeBytes)
+    expect([one.bypassingIds, one.missing()]).to.deep.equal([[1], []])
+  })
+
   for (const partitionCount of [1, 3]) {
     it(`loses no acknowledged record to power cuts, kills and disk errors, as one of ${partitionCount}`, () => {
       let crashesInBypass = 0
