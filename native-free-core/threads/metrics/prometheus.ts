@@ -40,11 +40,11 @@ function familiesOf(source: MetricName): Family[] {
 
 /** The text is built outside the heap, because a garbage collection during a scrape would have to copy every line. */
 const output = new ByteWriter()
-const decoder = new TextDecoder()
 const newline = 10
 let helpLines: readonly Uint8Array[] | undefined
 
-export function renderPrometheus(threads: readonly ThreadMetrics[], samples: readonly ScrapedSample[]): string {
+/** Returns UTF-8. */
+export function renderPrometheus(threads: readonly ThreadMetrics[], samples: readonly ScrapedSample[]): Uint8Array {
   helpLines ??= families.map(({ name, help, type }) => encodeUtf8(`# HELP ${name} ${help}\n# TYPE ${name} ${type}\n`))
   const sampleLines = linesByName(samples)
   const values = threads
@@ -57,7 +57,7 @@ export function renderPrometheus(threads: readonly ThreadMetrics[], samples: rea
     const lines = sampleLines.get(name)
     if (lines !== undefined) output.raw(encodeUtf8(lines))
   })
-  return decoder.decode(output.written())
+  return output.written().slice()
 }
 
 function linesByName(samples: readonly ScrapedSample[]): Map<string, string> {

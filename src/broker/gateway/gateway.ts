@@ -330,7 +330,7 @@ export class Gateway {
       notReady: () => this.health.notReady(),
       notServing: () => this.health.notServing(),
       damagedSegments: () => this.health.damagedSegments,
-      metrics: (viewer) => this.health.metricsText(this.services.usageBoard.samples(viewer), viewer),
+      metrics: (viewer) => this.health.scrape(this.services.usageBoard.samples(viewer), viewer),
       console: () => (config.console ? options.consoleFiles : undefined),
     }
     const apiOptions: HttpApiOptions = {

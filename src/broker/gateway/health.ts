@@ -116,13 +116,13 @@ export class Health {
   }
 
   /** Answers a scrape. */
-  metricsText(ofAccounts: readonly ScrapedSample[] = [], viewer?: Principal): string {
+  scrape(ofAccounts: readonly ScrapedSample[] = [], viewer?: Principal): Uint8Array {
     this.scrapedMs = performance.now()
     return this.renderMetrics(ofAccounts, viewer)
   }
 
   /** Returns the metrics in the Prometheus format. The role `metrics` sees the lag of every group. */
-  renderMetrics(ofAccounts: readonly ScrapedSample[] = [], viewer?: Principal): string {
+  renderMetrics(ofAccounts: readonly ScrapedSample[] = [], viewer?: Principal): Uint8Array {
     const sees = (resource: 'topic' | 'group', name: string): boolean =>
       viewer === undefined || viewer.roles.includes('metrics') || authorizeByRole(viewer, 'describe', resource, name)
     const { metrics, gauges, router, threads, frontEnds } = this.sources

@@ -34,7 +34,7 @@ export interface HttpSources {
   notServing(): StreamBusError | undefined
   /** Damaged segments affect only their own readers, so the broker stays ready. */
   damagedSegments(): number
-  metrics(viewer: Principal): string
+  metrics(viewer: Principal): Uint8Array
   /** Returns undefined if the console is turned off. */
   console(): ConsoleFiles | undefined
 }

@@ -42,7 +42,8 @@ export async function inspect(inspected: Inspected, request: InspectBrokerReques
   if (part === 'time') return String(Date.now())
   if (part === 'metrics') {
     // `anonymous` is an admin, and sees every account.
-    return withoutSecrets(gateway.health.renderMetrics(gateway.services.usageBoard.samples(anonymous)), known)
+    const metrics = gateway.health.renderMetrics(gateway.services.usageBoard.samples(anonymous))
+    return withoutSecrets(new TextDecoder().decode(metrics), known)
   }
   if (part === 'log') return logText(log, known)
   throw new StreamBusError('INVALID_REQUEST', `part is "${part.slice(0, 20)}"; use facts, time, metrics or log`)

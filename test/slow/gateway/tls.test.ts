@@ -178,7 +178,7 @@ for (const frontEnd of frontEnds) {
     })
 
     it('tells when the certificate expires', async () => {
-      const text = fixture.gateway.health.metricsText()
+      const text = Buffer.from(fixture.gateway.health.scrape()).toString()
       const seconds = Number(/^streambus_tls_certificate_expiry_seconds (\S+)$/m.exec(text)?.[1])
       expect(seconds / 86_400).to.be.within(0.9, 1)
     })

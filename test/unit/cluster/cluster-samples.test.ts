@@ -9,7 +9,9 @@ import { clusterSummaryOf } from '#src/cli/cluster-summary.js'
 import { clusterWithout } from '../../support/cluster-documents.js'
 
 const linesOf = (...sources: Parameters<typeof clusterSamples>) =>
-  renderPrometheus([], clusterSamples(...sources)).split('\n')
+  Buffer.from(renderPrometheus([], clusterSamples(...sources)))
+    .toString()
+    .split('\n')
 
 describe('the metrics of a cluster', () => {
   it('add up what a dead broker lacks, and leave out what is on its way to the others', () => {

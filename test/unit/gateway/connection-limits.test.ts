@@ -120,7 +120,7 @@ for (const frontEnd of frontEnds) {
         const other = await fixture.authenticate(tokens.shop.token, binary, { localAddress: '127.0.0.2' })
         expect(other.principal).to.equal('shop')
         const refusals = /^streambus_connections_refused_total\{reason="connections"\} (\d+)$/m
-        expect(Number(refusals.exec(fixture.gateway.health.metricsText())?.[1])).to.equal(44)
+        expect(Number(refusals.exec(Buffer.from(fixture.gateway.health.scrape()).toString())?.[1])).to.equal(44)
         for (const socket of sockets) socket.destroy()
       })
     }

@@ -48,7 +48,9 @@ for (const frontEnd of frontEnds) {
     }
 
     const metric = (name: string): number =>
-      Number(new RegExp(`^streambus_${name} (.*)`, 'm').exec(fixture.gateway.health.metricsText())![1])
+      Number(
+        new RegExp(`^streambus_${name} (.*)`, 'm').exec(Buffer.from(fixture.gateway.health.scrape()).toString())![1],
+      )
     const openRequests = (count: number) =>
       until(`${count} open requests`, () => metric('http_open_requests') === count)
     const stored = async (): Promise<unknown[]> => valuesOf((await http.ok(`GET ${records}`)).items)

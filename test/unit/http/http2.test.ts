@@ -29,7 +29,7 @@ describe('HTTP/2', () => {
       .on('error', ignore)
   const openRequests = (count: number) =>
     until(`${count} open requests`, () =>
-      fixture.gateway.health.metricsText().includes(`http_open_requests ${count}\n`),
+      Buffer.from(fixture.gateway.health.scrape()).toString().includes(`http_open_requests ${count}\n`),
     )
 
   before(async () => {

@@ -95,7 +95,9 @@ describe('renderPrometheus', () => {
     writer.observe(writer.index('streambus_commit_duration_seconds'), 0.0016)
     writer.publish(0)
     const threads = [{ owner: 'shard' as const, reader: new MetricsReader(memory), shard: 2 }]
-    const text = renderPrometheus(threads, [{ name: 'streambus_ring_used_bytes', labels: { shard: '2' }, value: 7 }])
+    const text = Buffer.from(
+      renderPrometheus(threads, [{ name: 'streambus_ring_used_bytes', labels: { shard: '2' }, value: 7 }]),
+    ).toString()
     for (const line of [
       '# TYPE streambus_produce_records_total counter',
       'streambus_produce_records_total{shard="2"} 5',
@@ -114,7 +116,9 @@ describe('renderPrometheus', () => {
     const writer = new MetricsWriter(memory, 'shard')
     writer.observe(writer.index('streambus_sync_task_seconds', 1), 0.5)
     writer.publish(0)
-    const lines = renderPrometheus([{ owner: 'shard', reader: new MetricsReader(memory), shard: 2 }], []).split('\n')
+    const lines = Buffer.from(renderPrometheus([{ owner: 'shard', reader: new MetricsReader(memory), shard: 2 }], []))
+      .toString()
+      .split('\n')
     expect(lines).to.include.members([
       '# TYPE streambus_sync_errand_seconds histogram',
       'streambus_sync_task_seconds_count{task="folder",shard="2"} 1',
@@ -141,7 +145,7 @@ describe('renderPrometheus', () => {
       { owner: 'main', reader: new MetricsReader(main) },
       { owner: 'frontEnd', reader: new MetricsReader(other) },
     ] as const
-    const lines = renderPrometheus(owners, []).split('\n')
+    const lines = Buffer.from(renderPrometheus(owners, [])).toString().split('\n')
     expect(lines.filter((line) => /^streambus_(sent_bytes_total|subscriptions) /.test(line))).to.deep.equal([
       'streambus_sent_bytes_total 111',
       'streambus_subscriptions 2',
