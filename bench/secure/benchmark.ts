@@ -6,9 +6,10 @@ import { type Load, Trial } from '../kafka/loads.js'
 import { machineNames, machineRows } from '../limits/machine-rows.js'
 import { writeShares } from '../limits/shares.js'
 import { defineBenchmark, definePart, type Figures, type Row } from '../runner/benchmark.js'
+import { againstOption } from '../runner/checkouts.js'
 import { titled } from '../single/figures.js'
 import { kafkaNames } from '../single/kafka.js'
-import { type SecureStage, startSecureBrokers } from './stage.js'
+import { type SecureBroker, type SecureStage, startSecureBrokers } from './stage.js'
 import { rowWarmUpSeconds, warmLimitOption } from '../support/warm-jvms.js'
 
 const large = { batchBytes: 262_144, partitions: 1 }
@@ -19,15 +20,19 @@ const loads: readonly Load[] = [
 
 export const benchmark = defineBenchmark({
   rounds: 7,
-  options: { seconds: { default: 1.5, about: 'roughly the length of a run' }, 'warm-limit': warmLimitOption },
+  options: {
+    seconds: { default: 1.5, about: 'roughly the length of a run' },
+    'warm-limit': warmLimitOption,
+    against: againstOption,
+  },
   plan({ seconds, 'warm-limit': warmLimitSeconds }) {
     const part = definePart<SecureStage>({
       rows: [
         ...loads.map((load) => rowOf(load, seconds, rowWarmUpSeconds(warmLimitSeconds))),
         ...machineRows('raw-segment', 'loopback'),
       ],
-      start: (places) => startSecureBrokers(places, warmLimitSeconds),
-      stop: ({ kafka }) => kafka.server!.stop('SIGKILL'),
+      start: (places, subjects) => startSecureBrokers(places, subjects, warmLimitSeconds),
+      stop: async ({ kafka }) => kafka?.server!.stop('SIGKILL'),
     })
     return { subjects: { streambus: 'StreamBus', kafka: kafkaNames.kafka, ...machineNames }, parts: [part] }
   },
@@ -45,10 +50,11 @@ function rowOf(load: Load, seconds: number, warmSeconds: number): Row<SecureStag
     aims: [{ figure: 'recordsPerSecond', atLeast: 1, over: { subject: 'kafka' } }],
     warmUpRounds: 1,
     async measure(stage, { subject, round }) {
-      if (subject === 'streambus') return produceToStreamBus(stage, load, round > 0 ? seconds : warmSeconds)
+      const ours = stage.ours.get(subject)
+      if (ours !== undefined) return produceToStreamBus(ours, load, round > 0 ? seconds : warmSeconds)
       if (trial === undefined) {
-        const server = stage.kafka.server!
-        trial = new Trial(stage.kafka, load, { broker: server.address, server, synced: 'no' }, seconds)
+        const server = stage.kafka!.server!
+        trial = new Trial(stage.kafka!, load, { broker: server.address, server, synced: 'no' }, seconds)
         await trial.prepare()
         return {}
       }
@@ -59,7 +65,7 @@ function rowOf(load: Load, seconds: number, warmSeconds: number): Row<SecureStag
   }
 }
 
-function produceToStreamBus({ server, client, target }: SecureStage, load: Load, seconds: number): Promise<Figures> {
+function produceToStreamBus({ server, client, target }: SecureBroker, load: Load, seconds: number): Promise<Figures> {
   const shape = { recordBytes: load.recordBytes, partitions: load.partitions, lingerMs: 5, flush: 'commit' } as const
   return client.run('flatOut', { ...shape, target, brokerPid: server.pid, topic: load.id, seconds, warmUpSeconds: 0.8 })
 }

@@ -8,6 +8,7 @@ import type { ConnectOptions } from '#src/client/index.js'
 import { freePort } from '#src/tools/bench/free-port.js'
 import { ClientProcess } from '../client/client-process.js'
 import type { Places } from '../runner/benchmark.js'
+import { checkoutOf, isOurs } from '../runner/checkouts.js'
 import { Kafka, type KafkaOptions } from '../single/kafka.js'
 import { isReady, startBrokerOf } from '../single/streambus.js'
 import { runTool } from '../support/processes.js'
@@ -15,10 +16,15 @@ import type { Probe, ServerProcess } from '../support/server-process.js'
 
 export interface SecureStage {
   readonly places: Places
+  /** By subject. */
+  readonly ours: ReadonlyMap<string, SecureBroker>
+  readonly kafka: Kafka | undefined
+}
+
+export interface SecureBroker {
   readonly server: ServerProcess
   readonly client: ClientProcess
   readonly target: ConnectOptions
-  readonly kafka: Kafka
 }
 
 /** One certificate and one login, which every broker accepts. */
@@ -35,17 +41,23 @@ export interface Security {
 
 const login = 'org.apache.kafka.common.security.plain.PlainLoginModule required'
 
-export async function startSecureBrokers(places: Places, warmLimitSeconds: number): Promise<SecureStage> {
+export async function startSecureBrokers(
+  places: Places,
+  subjects: readonly string[],
+  warmLimitSeconds: number,
+): Promise<SecureStage> {
   const security = await createSecurity(places)
-  const server = await startBrokerOf(
-    places.root,
-    join(places.folder, 'streambus'),
-    security.environment,
-    security.probe,
-  )
-  const kafka = await startSecureKafka({ ...places, warmLimitSeconds }, security)
-  await kafka.warm()
-  return { places, server, client: new ClientProcess(places.root), target: security.targetOf(server), kafka }
+  const ours = new Map<string, SecureBroker>()
+  for (const subject of subjects.filter(isOurs)) {
+    const [checkout, folder] = [checkoutOf(subject), join(places.folder, `streambus-${ours.size}`)]
+    const server = await startBrokerOf(checkout, folder, security.environment, security.probe)
+    ours.set(subject, { server, client: new ClientProcess(checkout), target: security.targetOf(server) })
+  }
+  const kafka = subjects.includes('kafka')
+    ? await startSecureKafka({ ...places, warmLimitSeconds }, security)
+    : undefined
+  await kafka?.warm()
+  return { places, ours, kafka }
 }
 
 export async function createSecurity({ root, folder }: Places): Promise<Security> {
