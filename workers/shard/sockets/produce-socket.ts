@@ -75,6 +75,7 @@ export class ProduceSocket implements ShardSocket, ProduceOwner {
   private receive(chunk: Uint8Array): void {
     if (this.phase !== 'serving') return
     this.usage.receivedBytes += chunk.length
+    this.host.newBytes += chunk.length
     this.reader.push(chunk)
     this.advance()
   }

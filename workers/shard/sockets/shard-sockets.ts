@@ -45,6 +45,8 @@ export class ShardSockets {
   readonly wake: () => void
   /** The unanswered batches of all sockets. */
   inFlightBytes = 0
+  /** What the produce sockets have received since SocketLoop last stepped the shard. */
+  newBytes = 0
   /** Without a living socket, V8 forgets their shape and throws away the compiled code of the shard's whole turn. */
   private readonly lastEnded = new Map<string, ShardSocket>()
   private readonly accounts = new Accounts()

@@ -9,6 +9,10 @@ import type { ShardThread } from '../shard-thread.js'
 import { loadTls } from './produce-handshake.js'
 import { ShardSockets } from './shard-sockets.js'
 
+/** A turn of the event loop reads at most 512 KiB from a TLS socket, but 2 MiB from a plain one. */
+const busyTurnBytes = 256 * 1024
+const fullStepBytes = 2 << 20
+
 export class SocketLoop {
   private readonly thread: ShardThread
   private running: { resolve(hasEnded: boolean): void; reject(error: unknown): void } | undefined
@@ -18,9 +22,12 @@ export class SocketLoop {
   private timer: NodeJS.Timeout | undefined
   private timerMs = Number.POSITIVE_INFINITY
   private sleepsSinceMs = 0
+  private readonly hasTls: boolean
+  private seenBytes = 0
 
   constructor(thread: ShardThread, say: (message: FromShard) => void, hasTls: boolean) {
     if (hasTls) loadTls()
+    this.hasTls = hasTls
     this.thread = thread
     thread.openSockets = (rings) => new ShardSockets(rings, say, this.wake)
   }
@@ -55,6 +62,7 @@ export class SocketLoop {
   private readonly step = (): void => {
     const { thread, running } = this
     if (running === undefined) return void (this.isDue = false)
+    if (this.readsOn(thread.sockets!)) return void setImmediate(this.step)
     try {
       const stepMs = thread.step()
       this.isDue = false
@@ -65,6 +73,14 @@ export class SocketLoop {
     } catch (error) {
       running.reject(error)
     }
+  }
+
+  /** Returns whether to read once more before the step, so that batches which have arrived share a commit. */
+  private readsOn(sockets: ShardSockets): boolean {
+    const { newBytes } = sockets
+    const readsOn = this.hasTls && newBytes - this.seenBytes >= busyTurnBytes && newBytes < fullStepBytes
+    this.seenBytes = sockets.newBytes = readsOn ? newBytes : 0
+    return readsOn
   }
 
   private sleep(sleepMs: number): void {
