@@ -303,7 +303,7 @@ export const readRequestRingBytes = MiB
 
 /** The blocks that the Kafka thread shares with the read thread. Each takes memory from its first use. */
 export const readBlockCount = 4
-export const readBlockBytes = 8 * MiB
+export const readBlockBytes = 4 * MiB
 
 /** Holds twice the largest read, which is 1 MiB plus a batch. A batch is no larger than half a request ring. */
 export function readReplyRingBytes(requestRingBytes: number): number {

@@ -85,8 +85,8 @@ export interface FetchOptions {
   readonly archiveWaitMs?: number
   /** The most that is read from a segment. The default is 1 MiB. */
   readonly maxColdBytes?: number | undefined
-  /** See ColdRead. It may exceed `maxBytes`. */
-  readonly sharedBytes?: number
+  /** See ColdRead. */
+  readonly mayShareBlock?: boolean
   /** See FetchFlag.local. */
   readonly isLocal?: boolean
 }
@@ -179,8 +179,8 @@ export class Fetch implements ReplyHandler, ColdRead {
     return Math.min(this.maxBytes, this.options.maxColdBytes ?? usualColdBytes)
   }
 
-  get sharedBytes(): number {
-    return this.options.sharedBytes ?? 0
+  get mayShareBlock(): boolean {
+    return this.options.mayShareBlock === true
   }
 
   onReply(replies: RingConsumer): void {

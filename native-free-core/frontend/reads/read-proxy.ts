@@ -35,8 +35,8 @@ export interface ColdRead {
   readonly endOffset: number
   /** The read returns about this much, or one batch. */
   readonly coldBytes: number
-  /** The same if it gets a shared block, or 0 for none. There are few, and one that isn't released is lost. */
-  readonly sharedBytes: number
+  /** Whether it may get a shared block. There are few, and one that isn't released is lost for good. */
+  readonly mayShareBlock: boolean
   /** Nobody waits for it any more. */
   readonly isCancelled: boolean
   /**
@@ -148,16 +148,15 @@ export class ReadProxy implements ReplySource {
     const { view } = requests
     view.setUint32(at + requestIdAt, 0, true)
     view.setUint32(at + partitionIdAt, read.partitionId, true)
-    const block = read.sharedBytes >= sharedFromBytes ? this.freeBlocks.pop() : undefined
-    const maxBytes = block === undefined ? read.coldBytes : read.sharedBytes
     const largest = largestBodyBytes(replies.bytes.length) - ColdReadReply.bytesAt
-    view.setUint32(at + ColdReadRequest.maxBytesAt, Math.min(maxBytes, largest), true)
+    view.setUint32(at + ColdReadRequest.maxBytesAt, Math.min(read.coldBytes, largest), true)
     view.setUint32(at + ColdReadRequest.pathLengthAt, path.length, true)
     view.setFloat64(at + ColdReadRequest.limitAt, read.limit, true)
     view.setFloat64(at + ColdReadRequest.offsetAt, read.offset, true)
     view.setFloat64(at + ColdReadRequest.highWatermarkAt, read.endOffset, true)
     view.setUint32(at + ColdReadRequest.isRepeatedAt, read.isRepeated ? 1 : 0, true)
     view.setUint32(at + ColdReadRequest.rewritesAt, read.rewrites, true)
+    const block = read.mayShareBlock && read.coldBytes >= sharedFromBytes ? this.freeBlocks.pop() : undefined
     view.setInt32(at + ColdReadRequest.blockAt, block === undefined ? -1 : this.blocks.indexOf(block), true)
     requests.bytes.set(path, at + ColdReadRequest.pathAt)
     requests.publish()

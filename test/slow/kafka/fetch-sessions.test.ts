@@ -188,7 +188,7 @@ describe("Kafka's consumers", () => {
           expect((await client.fetch('lag', [offset], { maxBytes: 250_000 })).map(offsetsIn)).to.deep.equal([[offset]])
         }
         await until(async () => (await own.metric('cold_read_bytes_total')) > 9 * 200_000)
-        expect(await own.metric('cold_reads_total'), 'of 1, 1 and 8 batches').to.equal(3)
+        expect(await own.metric('cold_reads_total'), 'of 1, 1, 4 and 4 batches').to.equal(4)
       } finally {
         await own.broker.close()
       }

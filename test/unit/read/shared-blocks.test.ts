@@ -31,7 +31,7 @@ function readerWith(spareBytes = 0) {
     let answer
     const onRead = (code, bytes, start, end) => (answer = { code, bytes: bytes.slice(start, end) })
     const onBlock = (block) => (answer = { block, bytes: block.bytes.slice(block.start, block.end) })
-    proxy.read({ ...wanted, rewrites: 0, coldBytes: 1 << 20, sharedBytes: 1 << 20, onRead, onBlock, ...changes })
+    proxy.read({ ...wanted, rewrites: 0, coldBytes: 1 << 20, mayShareBlock: true, onRead, onBlock, ...changes })
     loop.step()
     proxy.drain()
     return answer
@@ -51,7 +51,7 @@ describe('a block that is shared with the read thread', () => {
 
   it('stays free after a read that fails, is small, or may not have it', () => {
     const { read } = readerWith()
-    for (const changes of [{ path: `${logFolder}/7.log` }, { sharedBytes: 1000 }, { sharedBytes: 0 }]) {
+    for (const changes of [{ path: `${logFolder}/7.log` }, { coldBytes: 1000 }, { mayShareBlock: false }]) {
       expect(read(changes)).not.to.have.property('block')
     }
     expect(read()).to.have.property('block')

@@ -3,7 +3,7 @@
  * whatever the limits of the response, so a consumer is never stuck.
  * Runs on: Kafka worker. Touches: journals' memory and the read thread, through the router.
  */
-import { type Block, headroomBytes } from '#core/base/bytes/block-pool.js'
+import type { Block } from '#core/base/bytes/block-pool.js'
 import { recordCountOf } from '#core/storage/log/record-batch.js'
 import type { FetchSink } from '#core/frontend/reads/fetch.js'
 import { uncopiedBytes } from '#core/wire/kafka/parts-writer.js'
@@ -18,8 +18,6 @@ import type { PrefetchedBatches } from './prefetched-batches.js'
 const readsAtOnce = 128
 /** The response doesn't wait longer for the archive, so that its other partitions go on. */
 const archiveWaitMs = 200
-/** Limits what is read ahead without a shared block, because this thread serves nobody while it copies. */
-const maxCopiedBytes = (4 << 20) - headroomBytes
 
 /** Receives the batches in place of a response. */
 interface Prefetch {
@@ -133,7 +131,7 @@ export class FetchReader {
       const options = {
         partitionId,
         offset,
-        maxBytes: this.prefetch === undefined ? maxBytes : Math.min(maxBytes, maxCopiedBytes),
+        maxBytes,
         minBytes: 0,
         maxWaitMs: 0,
         client: caller,
@@ -141,7 +139,7 @@ export class FetchReader {
         keepsAborted: true,
         archiveWaitMs,
         maxColdBytes: this.prefetch?.maxReadBytes,
-        sharedBytes: Math.min(maxBytes, this.prefetch?.maxReadBytes ?? 0),
+        mayShareBlock: this.prefetch !== undefined,
       }
       broker.router.fetches.start(options, sink)
     }

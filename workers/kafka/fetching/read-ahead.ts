@@ -20,7 +20,7 @@ const laggingFromBytes = 128 * 1024
 const keptMs = 1000
 /** After a read that was of no use, this many responses go without one. */
 const pauseCount = 16
-const maxResponsesAhead = 8
+const maxResponsesAhead = 4
 const maxReadBytes = readBlockBytes - headroomBytes
 
 export class ReadAhead {
