@@ -301,7 +301,7 @@ export function journalBytesOf(journalMemoryBytes: number, shardCount: number): 
 /** The ring of requests to the read thread. */
 export const readRequestRingBytes = MiB
 
-/** The blocks that the Kafka thread shares with the read thread. Each takes memory from its first use. */
+/** The blocks that the Kafka thread shares with the read thread. Each uses memory only once written. */
 export const readBlockCount = 4
 export const readBlockBytes = 4 * MiB
 

@@ -58,7 +58,7 @@ describe('fetches from segments', () => {
   })
 
   for (const why of ['cancelled', 'deleted', 'full']) {
-    it(`give a shared block back if nobody takes it: ${why}`, () => {
+    it(`release a shared block that is not delivered: ${why}`, () => {
       const block = { ...new BlockPool().take(70), home: [] }
       const sink = { canTake: () => why !== 'full', keepBack: () => undefined, onFetchError: () => undefined }
       const fetch = service.start({ partitionId: 1, offset: 0, maxBytes: 100, minBytes: 0, maxWaitMs: 0 }, sink)
