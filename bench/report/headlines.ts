@@ -21,13 +21,14 @@ const rows = [
   ["... with Kafka's producer at its defaults", 'kafka', '1k-default', rate],
   ['Consume, records/s', 'single', 'consume-100-decoded', rate],
   ["... with Kafka's consumer", 'kafka', 'consume', rate],
+  ['[A typical load](docs/operating/bench.md#a-typical-load) on 24 partitions, records/s', 'typical', 'typical', rate],
   ['P99 at 10,000 records/s, ms', 'single', 'rate-10k-p1', 'p99Ms'],
   ['Peak memory, MiB', 'single', 'memory', 'largestResidentMiB'],
   ['Three copies: produce, records/s', 'cluster', 'flat-out', rate],
   ['... P99 at 10,000 records/s, ms', 'cluster', 'rate-10000', 'p99Ms'],
 ] as const
 
-/** Only `single` measures both front ends. `cluster` runs on `ws`, and Kafka's protocol passes neither. */
+/** Only `single` measures both front ends. `cluster` and `typical` use `ws`, and Kafka's protocol neither. */
 const ownSubjectIn = (name: string): string => (name === 'single' ? 'streambus-ws' : 'streambus')
 
 export function headlines(resultsOf: ResultsOf): string {
