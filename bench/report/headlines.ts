@@ -21,7 +21,12 @@ const rows = [
   ["... with Kafka's producer at its defaults", 'kafka', '1k-default', rate],
   ['Consume, records/s', 'single', 'consume-100-decoded', rate],
   ["... with Kafka's consumer", 'kafka', 'consume', rate],
-  ['[A typical load](docs/operating/bench.md#a-typical-load) on 24 partitions, records/s', 'typical', 'typical', rate],
+  [
+    '[A typical load](docs/operating/bench.md#a-typical-load): 300 B, 24 partitions, records/s',
+    'typical',
+    'typical',
+    rate,
+  ],
   ['P99 at 10,000 records/s, ms', 'single', 'rate-10k-p1', 'p99Ms'],
   ['Peak memory, MiB', 'single', 'memory', 'largestResidentMiB'],
   ['Three copies: produce, records/s', 'cluster', 'flat-out', rate],
