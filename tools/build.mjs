@@ -260,7 +260,8 @@ const shortNames = {
   mangleCache: Object.fromEntries(sharedNames.map((name, index) => [name, `$${index.toString(36)}`])),
 }
 
-const forBrowsers = { platform: 'browser', target: 'es2022', ...shortNames, dropLabels: ['nodeOnly', 'withSockets'] }
+const shortcuts = ['withSockets', 'forSpeed']
+const forBrowsers = { platform: 'browser', target: 'es2022', ...shortNames, dropLabels: ['nodeOnly', ...shortcuts] }
 const minified = { ...forBrowsers, minify: true, sourcemap: false }
 
 /** The client alone, for the package `streambus-client`. */
@@ -324,7 +325,7 @@ const consolePage = {
   target: 'es2022',
   charset: 'utf8',
   loader: { '.html': 'copy' },
-  dropLabels: ['withSockets'],
+  dropLabels: shortcuts,
   plugins: [
     errorTableWithout(errorsOfPrograms, remediesNeverInConsole),
     inlinedTables,

@@ -10,6 +10,7 @@
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { readHeaders, type RecordHeader, type RecordReader } from '#core/storage/log/record-batch.js'
 import { VarintCursor } from '#core/storage/log/varint.js'
+import { findHeader } from './find-header.js'
 import { defaultFormat } from './json/json-format.js'
 import type { Platform } from './platform/platform.js'
 
@@ -100,6 +101,10 @@ export class ConsumedRecord {
 
   /** The value of the last header with this name; undefined if it is missing or null. */
   header(name: string): Uint8Array | undefined {
+    // oxlint-disable-next-line no-unused-labels -- The bundles for browsers leave this statement out.
+    forSpeed: if (typeof name === 'string') {
+      return findHeader(this.bytes, this.headersStart, this.headerCount, name, this.origin.platform)
+    }
     for (const { key, value } of [...this.headers].reverse()) if (key === name) return value ?? undefined
     return undefined
   }

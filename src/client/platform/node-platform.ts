@@ -2,6 +2,8 @@
  * The client's platform in Node.js: ws, zlib and packages for other codecs, Buffers and a native CRC-32C.
  * Runs on: main thread of clients. Touches: nothing by itself.
  */
+// The global of that name is behind a getter, which each record would call.
+import { Buffer } from 'node:buffer'
 import { setOptionHints } from '../check-options.js'
 import { withProcessSpans, withSendSpan } from '../spans.js'
 import { foreignOptions } from './foreign-options.js'
@@ -31,7 +33,10 @@ export const nodePlatform: Platform = {
     bytes instanceof Buffer
       ? bytes.subarray(start, end)
       : Buffer.from(bytes.buffer, bytes.byteOffset + start, end - start),
-  textOf: (bytes, start, end) => Buffer.from(bytes.buffer, bytes.byteOffset + start, end - start).toString(),
+  textOf: (bytes, start, end) =>
+    bytes instanceof Buffer
+      ? bytes.toString(undefined, start, end)
+      : Buffer.from(bytes.buffer, bytes.byteOffset + start, end - start).toString(),
   packer: nodePacker,
   packerRemedy: nodePackerRemedy,
   onStopSignal,
