@@ -51,7 +51,7 @@ export interface RouterOptions {
 const longestNameBytes = 300
 
 export class Router {
-  readonly blocks = new BlockPool()
+  readonly blocks = new BlockPool((delayMs, task) => this.loop.after(delayMs, task))
   /** The gate of this thread. */
   readonly turns: ThreadGate
   readonly fetches: FetchService

@@ -46,7 +46,7 @@ export async function runBroker(options: RunOptions): Promise<number> {
   const reloads = new Reloads()
   const stopped = listenToSignals({ onReload: () => reloads.ask() })
   const { workerFolder, diskModule, metadataThread } = options
-  const onShardsStarted = tuneYoungGeneration()
+  tuneYoungGeneration()
   const starting = startLoaded(loaded, {
     log,
     workerFolder,
@@ -58,7 +58,6 @@ export async function runBroker(options: RunOptions): Promise<number> {
   })
   const broker = await Promise.race([starting, stopped]).catch((error) => explained(error, loaded, options))
   if (typeof broker === 'string') return endDuringStart(broker, log)
-  onShardsStarted()
   process.stdout.write(
     startScreen(broker.facts, options.cliName ?? usualCliName, process.pid, isColoured(process.stdout)),
   )

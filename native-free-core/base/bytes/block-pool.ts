@@ -12,6 +12,9 @@ const spareBytes = 24 << 20
 /** Room for a few of the largest batches. As new memory, every third would cause a full garbage collection. */
 const largeSpareBytes = 96 << 20
 const largestUsualBytes = 4 << 20
+const holdMs = 1000
+
+type After = (delayMs: number, task: () => void) => void
 
 /** Batches in bytes[start, end). */
 export interface Block {
@@ -25,8 +28,15 @@ export interface Block {
 
 export class BlockPool {
   private readonly kept = new FreeBlocks(keptBytes)
-  /** What a burst needs beyond that. The next full garbage collection takes it away. */
+  /** What a burst needs beyond that. The next full garbage collection takes it away, unless it is `held`. */
   private readonly spares = new Map<number, WeakRef<FreeBlocks>>()
+  private readonly held = new Set<FreeBlocks>()
+  private readonly after: After | undefined
+
+  /** With a timer, spares stay while they are in use. Replacing them after a collection would cause the next one. */
+  constructor(after?: After) {
+    this.after = after
+  }
 
   /** A block for `lengthBytes`; give it back with `release`. */
   take(lengthBytes: number, size = sizeFor(lengthBytes + headroomBytes)): Block {
@@ -43,6 +53,13 @@ export class BlockPool {
     let spare = this.spares.get(maxBytes)?.deref()
     if (spare === undefined) this.spares.set(maxBytes, new WeakRef((spare = new FreeBlocks(maxBytes))))
     spare.add(block)
+    this.hold(spare)
+  }
+
+  private hold(spare: FreeBlocks): void {
+    if (this.after === undefined || this.held.has(spare)) return
+    this.held.add(spare)
+    this.after(holdMs, () => this.held.delete(spare))
   }
 }
 

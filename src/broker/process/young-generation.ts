@@ -4,11 +4,10 @@
  */
 import { setFlagsFromString } from 'node:v8'
 
-/** Call it before the shards start, and call the returned function once they run. */
-export function tuneYoungGeneration(): () => void {
+/** Call it before the shards start. After each change of a flag, the next thread compiles Node's own modules anew. */
+export function tuneYoungGeneration(): void {
   // A collection takes half a millisecond, but waiting for a helper thread that has lost its core takes several.
   setFlagsFromString('--no-parallel-scavenge')
   // After a few idle seconds V8 shrinks the space to 1 MiB, and a shard has too few survivors to make it grow soon.
   setFlagsFromString('--min-semi-space-size=4')
-  return () => setFlagsFromString('--min-semi-space-size=0')
 }

@@ -45,19 +45,38 @@ describe("a thread's garbage", () => {
     expect(run<number>('native-free-core/threads/metrics/prometheus.js', body)).to.be.lessThan(50_000)
   })
 
-  it('gets a larger young generation only in threads that start with the shards', () => {
+  it("includes a pool's spare blocks only once they have been unused for a while", () => {
+    const body = `
+      const timers = []
+      const pool = globalThis.pool = new subject.BlockPool((_, task) => timers.push(task))
+      const burst = () => Array.from({ length: 20 }, () => pool.take(1e6)).map((block) => {
+        pool.release(block)
+        return new WeakRef(block)
+      })
+      const blocks = burst()
+      const aliveCount = async () => {
+        await new Promise(setImmediate)
+        gc()
+        return blocks.filter((block) => block.deref()).length
+      }
+      const inUse = await aliveCount()
+      timers.splice(0).forEach((task) => task())
+      console.log(JSON.stringify([inUse, await aliveCount()]))`
+    expect(run('native-free-core/base/bytes/block-pool.js', body)).to.deep.equal([20, 8])
+  })
+
+  it('gets a larger young generation in threads that start after the tuning', () => {
     const inWorker = `require('node:worker_threads').parentPort.postMessage(${spaceOf}('new_space'))`
     const body = `
       const capacity = () => new Promise((resolve) => {
         const worker = new (require('node:worker_threads').Worker)(${JSON.stringify(inWorker)}, { eval: true })
         worker.on('message', (space) => resolve(Math.round((space.space_used_size + space.space_available_size) / 1e6)))
       })
-      const onShardsStarted = subject.tuneYoungGeneration()
       const early = await capacity()
-      onShardsStarted()
+      subject.tuneYoungGeneration()
       console.log(JSON.stringify([early, await capacity()]))`
     const [early, late] = run<number[]>('src/broker/process/young-generation.js', body)
-    expect(early).to.equal(4)
-    expect(late).to.be.lessThan(4)
+    expect(early).to.be.lessThan(4)
+    expect(late).to.equal(4)
   })
 })
