@@ -87,7 +87,7 @@ export const canaries: readonly Canary[] = [
     name: 'acknowledges-before-commit',
     about: 'a batch is acknowledged when it is in memory',
     apply: () =>
-      patch(OpenCommit.prototype, 'write', (real) => {
+      patch(OpenCommit.prototype, 'beginWrite', (real) => {
         return function (this: OpenCommit): void {
           this.completions.complete()
           Reflect.apply(real, this, [])

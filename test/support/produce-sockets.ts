@@ -35,6 +35,11 @@ export class BusyProducer {
     this.loops = Array.from({ length: 4 * partitionCount }, (_, index) => this.loop(index % partitionCount))
   }
 
+  /** Writes enough to the first partition to saturate its shard. */
+  flood() {
+    this.loops.push(...Array.from({ length: 80 }, () => this.loop(0)))
+  }
+
   private async loop(partition: number): Promise<void> {
     while (!this.isStopped) {
       const number = this.count++

@@ -32,6 +32,12 @@ interface MetadataEntry {
   readonly payload: Uint8Array
 }
 
+interface SegmentWrite {
+  readonly partition: Partition
+  readonly sizeBytes: number
+  readonly startedMs: number
+}
+
 const noTopic = new Uint8Array(16)
 
 export class OpenCommit {
@@ -43,6 +49,8 @@ export class OpenCommit {
   private readonly options: OpenCommitOptions
   private readonly partitions: Partition[] = []
   private readonly metadataEntries: MetadataEntry[] = []
+  private writtenBytes = 0
+  private unsynced: SegmentWrite | undefined
 
   constructor(options: OpenCommitOptions) {
     this.options = options
@@ -133,42 +141,73 @@ export class OpenCommit {
   }
 
   write(): void {
-    const { gate, metrics, journal, settler, filler } = this.options
-    if (gate.failure !== undefined) return this.takeBack()
-    const { openBytes } = this
+    this.beginWrite()
+    this.finishWrite()
+  }
+
+  /** Does all of the disk's work but the last segment's sync. Nothing may touch the shard until `finishWrite`. */
+  beginWrite(): void {
+    const { gate, metrics, journal } = this.options
+    if (gate.failure !== undefined) return
+    this.writtenBytes = this.openBytes
     metrics.beginCommit()
     try {
       metrics.timeCommit(journal)
       this.writeVolatile()
     } catch (error) {
       this.fail(StreamBusError.from(error))
-      return this.takeBack()
+    }
+  }
+
+  /** The segment that `finishWrite` will sync, if any. */
+  get unsyncedPath(): string | undefined {
+    return this.unsynced?.partition.log.activePath
+  }
+
+  finishWrite(): void {
+    const { gate, metrics, volatileRing, settler, filler } = this.options
+    try {
+      this.syncSegment()
+    } catch (error) {
+      this.fail(StreamBusError.from(error))
+    }
+    if (gate.failure !== undefined) return this.takeBack()
+    if (volatileRing.hasOpenCommit) {
+      volatileRing.commit()
+      volatileRing.advanceHead(volatileRing.committedPosition)
     }
     for (const partition of this.partitions) if (partition.written()) settler.trim(partition)
     metrics.endCommit()
     this.completions.complete()
     metrics.answered()
     for (const partition of this.partitions) partition.reads.serve()
-    if (this.hasPartitions) this.bypass?.committed(this.partitions, openBytes)
+    if (this.hasPartitions) this.bypass?.committed(this.partitions, this.writtenBytes)
     this.partitions.length = 0
     filler.step()
   }
 
-  /** Batches of the volatile ring go into their segments at once; then the ring is empty again. */
+  /** Batches of the volatile ring go into their segments at once. */
   private writeVolatile(): void {
-    const { volatileRing, settler, metrics } = this.options
+    const { volatileRing, settler } = this.options
     if (!volatileRing.hasOpenCommit) return
     for (const partition of this.partitions) {
       if (partition.ring.isDurable || partition.isSettled) continue
+      // Opening this partition's files may close the previous one's.
+      this.syncSegment()
       const startedMs = partition.isBypassing ? performance.now() : 0
       const sizeBytes = settler.volatileFlush.writeThrough(partition, this.nowMs, this.steadyMs)
-      if (!partition.isBypassing) continue
-      partition.log.syncRecords()
-      settler.bypassed(partition, sizeBytes)
-      metrics.bypassedJournal(sizeBytes, performance.now() - startedMs)
+      if (partition.isBypassing) this.unsynced = { partition, sizeBytes, startedMs }
     }
-    volatileRing.commit()
-    volatileRing.advanceHead(volatileRing.committedPosition)
+  }
+
+  private syncSegment(): void {
+    if (this.unsynced === undefined) return
+    const { settler, metrics } = this.options
+    const { partition, sizeBytes, startedMs } = this.unsynced
+    this.unsynced = undefined
+    partition.log.syncRecords()
+    settler.bypassed(partition, sizeBytes)
+    metrics.bypassedJournal(sizeBytes, performance.now() - startedMs)
   }
 
   private takeBack(): void {

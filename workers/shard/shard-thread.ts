@@ -50,7 +50,7 @@ export class ShardThread {
   /** Set by a caller that runs the event loop while `hasSockets`. */
   openSockets: ((rings: SocketRings) => ShardSockets) | undefined
   sockets: ShardSockets | undefined
-  private readonly settings: ShardSettings
+  readonly settings: ShardSettings
   private readonly disk: Disk
   private readonly port: ThreadPort<ToShard, FromShard>
   private readonly tuning: ThreadTuning
@@ -88,6 +88,19 @@ export class ShardThread {
 
   get hasSockets(): boolean {
     return this.sockets?.isEmpty === false
+  }
+
+  /** Set if the step has paused before the sync of this segment. The next step finishes the turn. */
+  get unsyncedPath(): string | undefined {
+    return this.running?.opened.shard.commit.unsyncedPath
+  }
+
+  get hasRequests(): boolean {
+    return this.running?.opened.shard.adapter.hasRequests === true
+  }
+
+  takeOffline(error: unknown): void {
+    this.running?.opened.shard.takeOffline(error)
   }
 
   /** Records how long the thread slept after a step. */
@@ -158,7 +171,10 @@ export class ShardThread {
   private run(running: Running): number {
     const { shard } = running.opened
     const nowMs = performance.now()
-    const worked = shard.turn(running.periodicTasks.clock.timeMs(), nowMs)
+    const isResumed = this.unsyncedPath !== undefined
+    const hadWork = isResumed || shard.beginTurn(running.periodicTasks.clock.timeMs(), nowMs)
+    if (!isResumed && this.unsyncedPath !== undefined && this.hasSockets) return 0
+    const worked = shard.finishTurn() || hadWork
     this.reportCleared(running.opened, nowMs)
     running.periodicTasks.run(nowMs)
     if (running.isBehind) this.place(running, [])

@@ -128,6 +128,12 @@ export class Shard implements PartitionHost {
    * pass one value for both. Returns whether there was anything to do.
    */
   turn(nowMs: number, steadyMs: number = nowMs): boolean {
+    const hadWork = this.beginTurn(nowMs, steadyMs)
+    return this.finishTurn() || hadWork
+  }
+
+  /** The turn until `commit.beginWrite`. Only the shard's sockets may run between this and `finishTurn`. */
+  beginTurn(nowMs: number, steadyMs: number): boolean {
     this.commit.nowMs = nowMs
     this.commit.steadyMs = steadyMs
     this.coordinators.begin(nowMs, steadyMs)
@@ -141,8 +147,14 @@ export class Shard implements PartitionHost {
     if (this.mayCoordinate) this.coordinators.beforeCommit(this.adapter.isCaughtUp())
     // Readers don't wait for this turn's write.
     this.flush()
-    if (this.sets === undefined) this.commit.write()
+    if (this.sets === undefined) this.commit.beginWrite()
     else this.writeWithSets(this.sets, steadyMs)
+    return synced + taken > 0 || hadSetWork || isChecking
+  }
+
+  finishTurn(): boolean {
+    const { steadyMs } = this.commit
+    if (this.sets === undefined) this.commit.finishWrite()
     // Wake the front ends that have replies before spending time on settling.
     this.flush()
     const { isOpening } = this
@@ -157,7 +169,7 @@ export class Shard implements PartitionHost {
       this.streams.review()
       this.metrics.gauges(steadyMs, this.gauges())
     }
-    return synced + taken + expired > 0 || settling || hadSetWork || isOpening || isChecking
+    return expired > 0 || settling || isOpening
   }
 
   private flush(): void {

@@ -110,6 +110,12 @@ export class RingWindow {
     passage.countedMs = 0
   }
 
+  /** Stops counting the appends that the shard has read, without waiting for their answers. */
+  endRead(nowMs: number): void {
+    this.review(nowMs)
+    for (let old = this.oldest; old !== undefined && old !== this.firstUnread; old = old.next) this.end(old)
+  }
+
   get isEmpty(): boolean {
     return this.oldest === undefined
   }

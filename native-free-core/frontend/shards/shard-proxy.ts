@@ -298,6 +298,12 @@ export class ShardProxy {
     return false
   }
 
+  /** Call it while the shard syncs all that it has read. The requests for its next commit can then enter the ring. */
+  refill(): void {
+    this.window.endRead(this.nowMs())
+    this.pumpWaiting()
+  }
+
   /** Moves waiting requests into the ring, as long as there is space. */
   pumpWaiting(): void {
     this.placingMs = this.nowMs()

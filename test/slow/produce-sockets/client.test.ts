@@ -200,6 +200,28 @@ describe('a client with produce sockets', () => {
     }),
   )
 
+  it(
+    'loses and repeats nothing in a power cut while the shard reads during its syncs',
+    seeded(async (random) => {
+      const [dataFolder, sideFile, port] = [`${folder}/data`, `${folder}/side`, await freePort()]
+      const options = { dataFolder, port, frontEnd: 'ws', shards: 1, journalMemoryBytes: 8 << 20 }
+      let broker = new BrokerProcess({ ...options, diskModule }, { STREAMBUS_TEST_SIDE_FILE: sideFile })
+      cleanUps.push(() => broker.kill())
+      await broker.ready
+      const writing = await keepBusy(`127.0.0.1:${port}`, 1, { batchBytes: 1_000_000 })
+      await until('the shard reads', async () => (await metricAt(port, socketBatches)) > 0)
+      writing.busy.flood()
+      const bypassed = () => metricAt(port, 'commits_bypassing_journal_total{shard="0"}')
+      const count = (await bypassed()) + random.between(5, 20)
+      await until('the bypass runs', async () => (await bypassed()) > count)
+      await broker.kill()
+      void writing.busy.stop()
+      rollBack(sideFile, dataFolder, random)
+      await (broker = new BrokerProcess(options)).ready
+      await expectAllStored(writing)
+    }),
+  )
+
   for (const shards of [1, 4]) {
     it(
       `loses and repeats nothing in a power cut and a restart, with ${shards} shards`,

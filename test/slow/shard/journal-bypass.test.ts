@@ -4,6 +4,7 @@
  */
 import { expect } from 'chai'
 import { RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'
+import { storageErrorOf } from '#workers/shared/disk.js'
 import { SegmentedLog } from '#workers/shared/segmented-log/segmented-log.js'
 import { PowerCut } from '../../../bench/support/memory-disk.js'
 import { OneTopic } from '../../../bench/support/one-topic.js'
@@ -115,6 +116,27 @@ describe('a partition that saturates its shard', () => {
     expect(journal.committedPosition).to.be.above(position)
     expect(one.missing()).to.deep.equal([])
   })
+
+  for (const fails of [false, true]) {
+    it(`answers and shows nothing while a turn waits for a sync that ${fails ? 'fails' : 'succeeds'}`, () => {
+      const one = new BusyTopic(1)
+      const { shard } = one.broker.shards[0]!
+      one.saturate()
+      const [offset, count] = [one.partition.highWatermark, one.acknowledged.size]
+      const finishTurn = shard.finishTurn.bind(shard)
+      const watermarks = []
+      shard.finishTurn = () => {
+        if (shard.commit.unsyncedPath === undefined) return finishTurn()
+        watermarks.push(one.partition.highWatermark)
+        if (fails) shard.takeOffline(storageErrorOf('sync', shard.commit.unsyncedPath, 5))
+        return finishTurn()
+      }
+      one.write(largeBytes)
+      expect(watermarks).to.deep.equal([offset])
+      expect(one.acknowledged.size - count).to.equal(fails ? 0 : 1)
+      expect(one.partition.highWatermark - offset).to.equal(fails ? 0 : 1)
+    })
+  }
 
   it('stays in the journal if its commits are small, or if settling keeps up', () => {
     const one = new BusyTopic(2)

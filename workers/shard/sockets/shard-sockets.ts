@@ -25,6 +25,8 @@ export interface ShardSocket {
   readonly account: Account
   /** Sends the answers that are ready. */
   flush(): void
+  /** Starts the batches that may start. */
+  advance(): void
   review(nowMs: number): void
   close(): void
 }
@@ -154,6 +156,14 @@ export class ShardSockets {
     this.nextReviewMs = nowMs + reviewIntervalMs
     for (const socket of this.sockets) socket.review(nowMs)
     this.publish()
+  }
+
+  /** Prepares the next commit of this thread's shard, while that waits for a sync. */
+  refill(shard: number): void {
+    const proxy = this.proxiesByShard[shard]!
+    const waiting = proxy.hasWaiting ? [...this.sockets].filter((socket) => proxy.isWaiting(socket)) : []
+    proxy.refill()
+    for (const socket of waiting) socket.advance()
   }
 
   proxyFor(partitionId: number): ShardProxy {

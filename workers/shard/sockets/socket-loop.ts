@@ -1,11 +1,12 @@
 /**
  * Steps a shard from its thread's event loop, which reads its sockets in between. A shard without sockets
  * sleeps on its doorbell instead, because that wakes faster.
- * Runs on: shard worker. Touches: the doorbell, a timer.
+ * Runs on: shard worker. Touches: the doorbell, a timer, Node's thread pool.
  */
 import type { FromShard } from '#core/threads/mailbox/control.js'
 import { ended } from '../../shared/thread-port.js'
 import type { ShardThread } from '../shard-thread.js'
+import { EarlySync } from './early-sync.js'
 import { loadTls } from './produce-handshake.js'
 import { ShardSockets } from './shard-sockets.js'
 
@@ -24,6 +25,7 @@ export class SocketLoop {
   private sleepsSinceMs = 0
   private readonly hasTls: boolean
   private seenBytes = 0
+  private readonly earlySync = new EarlySync((error) => this.thread.takeOffline(error))
 
   constructor(thread: ShardThread, say: (message: FromShard) => void, hasTls: boolean) {
     if (hasTls) loadTls()
@@ -62,9 +64,17 @@ export class SocketLoop {
   private readonly step = (): void => {
     const { thread, running } = this
     if (running === undefined) return void (this.isDue = false)
-    if (this.readsOn(thread.sockets!)) return void setImmediate(this.step)
+    const isResumed = thread.unsyncedPath !== undefined
+    if (!isResumed && this.readsOn(thread.sockets!)) return void setImmediate(this.step)
     try {
-      const stepMs = thread.step()
+      let stepMs = thread.step()
+      // What arrived during the last sync goes to the disk first. The sockets are read during its sync.
+      if (isResumed && stepMs === 0 && thread.hasRequests) stepMs = thread.step()
+      const path = thread.unsyncedPath
+      if (path !== undefined) {
+        if (this.earlySync.start(path, this.step)) return thread.sockets!.refill(thread.settings.shard)
+        stepMs = thread.step()
+      }
       this.isDue = false
       if (stepMs === ended || !thread.hasSockets) return running.resolve(stepMs === ended)
       const sleepMs = stepMs === 0 ? 0 : Math.min(stepMs, thread.sockets!.maxSleepMs)
