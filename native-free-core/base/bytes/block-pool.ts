@@ -33,7 +33,7 @@ export class BlockPool {
   private readonly held = new Set<FreeBlocks>()
   private readonly after: After | undefined
 
-  /** With a timer, spares stay while they are in use. Replacing them after a collection would cause the next one. */
+  /** With a timer, a release holds the spares for a while. Replacing them after a collection would cause the next. */
   constructor(after?: After) {
     this.after = after
   }

@@ -4,6 +4,7 @@
  *
  * An append counts until it is answered, since in a cluster it waits for the followers and not in the ring. Any other
  * request counts until the shard has read it. The shard then reports what it took, and its account pays the difference.
+ * The sockets of a standalone shard end their appends earlier, with `endRead`.
  */
 import { RequestType } from '#core/threads/mailbox/shard-frames.js'
 import type { RingProducer } from '#core/threads/ring/ring.js'

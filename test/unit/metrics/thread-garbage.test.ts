@@ -45,7 +45,7 @@ describe("a thread's garbage", () => {
     expect(run<number>('native-free-core/threads/metrics/prometheus.js', body)).to.be.lessThan(50_000)
   })
 
-  it("includes a pool's spare blocks only once they have been unused for a while", () => {
+  it("includes a pool's spare blocks only once its timer has ended their hold", () => {
     const body = `
       const timers = []
       const pool = globalThis.pool = new subject.BlockPool((_, task) => timers.push(task))

@@ -1,51 +1,67 @@
 /**
- * A shard goes on exactly once after the sync that it has given to the thread pool, whatever becomes of that.
- * Runs on: the test process, with a pool that answers when it is told to.
+ * A shard's turn that waits for a sync lets the sockets be read, and goes on only with the sync's result.
+ * Runs on: the test process, with real syncs and a thread that only notes what happens to it.
  */
-import fs from 'node:fs'
-import { syncBuiltinESMExports } from 'node:module'
-import { setTimeout as delay } from 'node:timers/promises'
+import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
 import { expect } from 'chai'
 import { EarlySync } from '#workers/shard/sockets/early-sync.js'
+import { SocketLoop } from '#workers/shard/sockets/socket-loop.js'
+import { libcFunction } from '#workers/shared/libc.js'
+import { ended } from '#workers/shared/thread-port.js'
 
-const { fdatasync } = fs
-const ioError = Object.assign(new Error('i/o error'), { errno: -5 })
+const ignore = () => undefined
+
+async function eventsOfTurn(path) {
+  const events = []
+  const thread = {
+    unsyncedPath: undefined,
+    settings: { shard: 0 },
+    sockets: { newBytes: 0, closeAll: ignore, refill: () => setImmediate(() => events.push('reads')) },
+    doorbell: { park: ignore, unpark: ignore, ring: ignore },
+    takeOffline: ({ message }) => events.push(message),
+    step() {
+      const isResumed = thread.unsyncedPath !== undefined
+      events.push(isResumed ? 'finishes' : 'writes')
+      thread.unsyncedPath = isResumed ? undefined : path
+      return isResumed ? ended : 0
+    },
+  }
+  await new SocketLoop(thread, ignore, false).run()
+  return events
+}
 
 describe('an early sync', () => {
-  let answer
-  let events
-  let sync
-  const start = (path = 'package.json') => sync.start(path, () => events.push('proceeds'))
-
+  if (libcFunction('int aio_fsync(int, size_t)') === undefined) return
+  let folder
   beforeEach(() => {
-    events = []
-    sync = new EarlySync(({ name }) => events.push(name))
-    fs.fdatasync = (_, callback) => void (answer = callback)
-    syncBuiltinESMExports()
+    folder = mkdtempSync(`${tmpdir()}/streambus-early-sync-`)
+    writeFileSync(`${folder}/0.log`, Buffer.alloc(4 << 20))
   })
-  afterEach(() => {
-    fs.fdatasync = fdatasync
-    syncBuiltinESMExports()
+  afterEach(() => rmSync(folder, { recursive: true }))
+
+  it('lets the event loop turn', async () => {
+    expect(await eventsOfTurn(`${folder}/0.log`)).to.deep.equal(['writes', 'reads', 'finishes'])
   })
 
-  it('reports a failure before the shard goes on', async () => {
-    expect(start()).to.equal(true)
-    answer(ioError)
-    await delay(20)
-    expect(events).to.deep.equal(['KAFKA_STORAGE_ERROR', 'proceeds'])
+  it('takes the shard offline before the turn goes on, if it fails', async () => {
+    const failure = '/dev/null: sync failed: EINVAL: invalid argument'
+    expect(await eventsOfTurn('/dev/null')).to.deep.equal(['writes', 'reads', failure, 'finishes'])
   })
 
-  it('lets the shard go on while the pool is full, and queues no second one', async () => {
-    start()
-    await delay(20)
-    expect(start()).to.equal(false)
-    answer(ioError)
-    expect(events).to.deep.equal(['proceeds', 'KAFKA_STORAGE_ERROR'])
+  it('leaves a file that it cannot open to the shard', async () => {
+    expect(await eventsOfTurn(`${folder}/missing.log`)).to.deep.equal(['writes', 'finishes'])
   })
 
-  it('leaves a file that it cannot open to the shard', () => {
-    expect([start('missing.log'), start()]).to.deep.equal([false, true])
-    answer(null)
-    expect(events).to.deep.equal(['proceeds'])
+  it('has its own result each time, and leaves no descriptor open', () => {
+    const sync = new EarlySync()
+    const before = readdirSync('/proc/self/fd').length
+    for (let count = 0; count < 20; count++) {
+      expect(sync.start(`${folder}/0.log`)).to.equal(true)
+      sync.finish()
+      sync.start('/dev/null')
+      expect(() => sync.finish()).to.throw('EINVAL')
+    }
+    expect(readdirSync('/proc/self/fd').length).to.be.at.most(before)
   })
 })

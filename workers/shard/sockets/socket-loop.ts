@@ -1,7 +1,7 @@
 /**
  * Steps a shard from its thread's event loop, which reads its sockets in between. A shard without sockets
  * sleeps on its doorbell instead, because that wakes faster.
- * Runs on: shard worker. Touches: the doorbell, a timer, Node's thread pool.
+ * Runs on: shard worker. Touches: the doorbell, a timer.
  */
 import type { FromShard } from '#core/threads/mailbox/control.js'
 import { ended } from '../../shared/thread-port.js'
@@ -25,7 +25,7 @@ export class SocketLoop {
   private sleepsSinceMs = 0
   private readonly hasTls: boolean
   private seenBytes = 0
-  private readonly earlySync = new EarlySync((error) => this.thread.takeOffline(error))
+  private earlySync: EarlySync | undefined
 
   constructor(thread: ShardThread, say: (message: FromShard) => void, hasTls: boolean) {
     if (hasTls) loadTls()
@@ -64,15 +64,11 @@ export class SocketLoop {
   private readonly step = (): void => {
     const { thread, running } = this
     if (running === undefined) return void (this.isDue = false)
-    const isResumed = thread.unsyncedPath !== undefined
-    if (!isResumed && this.readsOn(thread.sockets!)) return void setImmediate(this.step)
+    if (this.readsOn(thread.sockets!)) return void setImmediate(this.step)
     try {
-      let stepMs = thread.step()
-      // What arrived during the last sync goes to the disk first. The sockets are read during its sync.
-      if (isResumed && stepMs === 0 && thread.hasRequests) stepMs = thread.step()
-      const path = thread.unsyncedPath
-      if (path !== undefined) {
-        if (this.earlySync.start(path, this.step)) return thread.sockets!.refill(thread.settings.shard)
+      let stepMs = thread.unsyncedPath === undefined ? thread.step() : this.resume()
+      if (thread.unsyncedPath !== undefined) {
+        if (this.startSync(thread.unsyncedPath)) return void setImmediate(this.step)
         stepMs = thread.step()
       }
       this.isDue = false
@@ -85,10 +81,32 @@ export class SocketLoop {
     }
   }
 
+  private startSync(path: string): boolean {
+    const isStarted = (this.earlySync ??= new EarlySync()).start(path)
+    if (isStarted) this.thread.sockets!.refill(this.thread.settings.shard)
+    return isStarted
+  }
+
+  /** Finishes the turn that waits for a sync. Returns the same as a step. */
+  private resume(): number {
+    const { thread } = this
+    try {
+      this.earlySync!.finish()
+    } catch (error) {
+      thread.takeOffline(error)
+    }
+    const stepMs = thread.step()
+    // What has arrived meanwhile goes to the disk first. The sockets are read during its sync.
+    return stepMs === 0 && thread.hasRequests ? thread.step() : stepMs
+  }
+
   /** Returns whether to read once more before the step, so that batches which have arrived share a commit. */
   private readsOn(sockets: ShardSockets): boolean {
     const { newBytes } = sockets
-    const readsOn = this.hasTls && newBytes - this.seenBytes >= busyTurnBytes && newBytes < fullStepBytes
+    const readsOn =
+      this.thread.unsyncedPath === undefined
+        ? this.hasTls && newBytes - this.seenBytes >= busyTurnBytes && newBytes < fullStepBytes
+        : newBytes > this.seenBytes && this.earlySync!.isUnderWay
     this.seenBytes = sockets.newBytes = readsOn ? newBytes : 0
     return readsOn
   }
