@@ -12,12 +12,17 @@ import { ended } from '#workers/shared/thread-port.js'
 
 const ignore = () => undefined
 
-async function eventsOfTurn(path) {
+async function eventsOfTurn(path, hasProduceSockets = true) {
   const events = []
   const thread = {
     unsyncedPath: undefined,
     settings: { shard: 0 },
-    sockets: { newBytes: 0, closeAll: ignore, refill: () => setImmediate(() => events.push('reads')) },
+    sockets: {
+      hasProduceSockets,
+      newBytes: 0,
+      closeAll: ignore,
+      refill: () => setImmediate(() => events.push('reads')),
+    },
     doorbell: { park: ignore, unpark: ignore, ring: ignore },
     takeOffline: ({ message }) => events.push(message),
     step() {
@@ -51,6 +56,10 @@ describe('an early sync', () => {
 
   it('leaves a file that it cannot open to the shard', async () => {
     expect(await eventsOfTurn(`${folder}/missing.log`)).to.deep.equal(['writes', 'finishes'])
+  })
+
+  it("doesn't start for Kafka's sockets alone", async () => {
+    expect(await eventsOfTurn(`${folder}/0.log`, false)).to.deep.equal(['writes', 'finishes'])
   })
 
   it('has its own result each time, and leaves no descriptor open', () => {

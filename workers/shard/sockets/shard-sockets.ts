@@ -81,6 +81,11 @@ export class ShardSockets {
     return this.sockets.size === 0
   }
 
+  get hasProduceSockets(): boolean {
+    for (const socket of this.sockets) if (socket instanceof ProduceSocket) return true
+    return false
+  }
+
   /** How long the shard may sleep. Read it after parking the doorbell. */
   get maxSleepMs(): number {
     if (this.unflushed.length > 0) return 0

@@ -82,6 +82,8 @@ export class SocketLoop {
   }
 
   private startSync(path: string): boolean {
+    // Java's producer has too little in flight to gain by it, and would cost a fifth more processor time.
+    if (!this.thread.sockets!.hasProduceSockets) return false
     const isStarted = (this.earlySync ??= new EarlySync()).start(path)
     if (isStarted) this.thread.sockets!.refill(this.thread.settings.shard)
     return isStarted
