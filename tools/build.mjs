@@ -260,8 +260,13 @@ const shortNames = {
   mangleCache: Object.fromEntries(sharedNames.map((name, index) => [name, `$${index.toString(36)}`])),
 }
 
-const shortcuts = ['withSockets', 'forSpeed']
-const forBrowsers = { platform: 'browser', target: 'es2022', ...shortNames, dropLabels: ['nodeOnly', ...shortcuts] }
+const neverInBrowsers = ['withSockets', 'withSpans', 'forSpeed']
+const forBrowsers = {
+  platform: 'browser',
+  target: 'es2022',
+  ...shortNames,
+  dropLabels: ['nodeOnly', ...neverInBrowsers],
+}
 const minified = { ...forBrowsers, minify: true, sourcemap: false }
 
 /** The client alone, for the package `streambus-client`. */
@@ -325,7 +330,7 @@ const consolePage = {
   target: 'es2022',
   charset: 'utf8',
   loader: { '.html': 'copy' },
-  dropLabels: shortcuts,
+  dropLabels: neverInBrowsers,
   plugins: [
     errorTableWithout(errorsOfPrograms, remediesNeverInConsole),
     inlinedTables,

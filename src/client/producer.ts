@@ -4,7 +4,7 @@
  * Runs on: main thread of clients, browsers. Touches: the batch sender, what is known of topics.
  *
  * `write` is the fast path: nothing is allocated for a record beyond what the caller made. `send` gives a promise for
- * each record. The build leaves statements with the label `nodeOnly` out of the bundles for browsers.
+ * each record. The build leaves statements with the label `withSpans` out of the bundles for browsers.
  */
 /* oxlint-disable no-unused-labels */
 import { backoffMs, retryBackoff } from '#core/client/backoff.js'
@@ -234,7 +234,7 @@ export class Producer {
         const batch = this.lastBatch!
         if (group.add(record.topic, partition, batch)) whenDone(batch, () => group.finished(batch))
       } catch (error) {
-        nodeOnly: traced?.[endSpan]?.(error)
+        withSpans: traced?.[endSpan]?.(error)
         signal?.throwIfAborted()
         group.addFailed(StreamBusError.from(error))
       }
@@ -402,7 +402,7 @@ export class Producer {
   }
 
   private append(topic: ProducerTopic, record: TracedRecord): Slot {
-    nodeOnly: if (record[endSpan] !== undefined) return this.appendTraced(topic, record, record[endSpan])
+    withSpans: if (record[endSpan] !== undefined) return this.appendTraced(topic, record, record[endSpan])
     const { key = null, value, headers } = record
     const isBytes = value instanceof Uint8Array && (key === null || key instanceof Uint8Array)
     if (isBytes && headers === undefined) return this.appendBytes(topic, record, key, value, noHeaders)
@@ -625,7 +625,7 @@ export class Producer {
     const held = this.takeHeld(topic, count)
     const writtenCount = held.filter(({ resolve }) => resolve === undefined).length
     if (writtenCount > 0) this.failRecords(topic, writtenCount, undefined, error)
-    nodeOnly: for (const { record } of held) record[endSpan]?.(error)
+    withSpans: for (const { record } of held) record[endSpan]?.(error)
     for (const { resolve } of held) resolve?.(rejectAtCaller(error))
   }
 

@@ -87,7 +87,8 @@ export function headersToBytes(headers: Headers | undefined): readonly HeaderByt
 /** Returns the headers in order, with one pair for each value. */
 export function headerPairs(headers: Headers | undefined): HeaderPair[] {
   if (headers === undefined) return []
-  if (isList(headers)) return headers.map((header) => (isPair(header) ? header : [header.key, header.value]))
+  // A Map has no entries that Object.entries would find.
+  if (typeof headers === 'object' && Symbol.iterator in headers) return Array.from(headers, pairOf)
   return Object.entries(headers).flatMap(([name, value]) =>
     isList(value) ? value.map((one): HeaderPair => [name, one]) : [[name, value] as const],
   )
@@ -96,6 +97,14 @@ export function headerPairs(headers: Headers | undefined): HeaderPair[] {
 /** Like Array.isArray, but also narrows read-only arrays. */
 function isList<Other, Item>(value: Other | readonly Item[]): value is readonly Item[] {
   return Array.isArray(value)
+}
+
+function pairOf(header: HeaderPair | { readonly key: string; readonly value: HeaderValue }): HeaderPair {
+  const pair: HeaderPair = isPair(header) ? header : [header?.key, header?.value]
+  if (typeof pair[0] === 'string') return pair
+  throw new StreamBusError('USAGE', `a header's name is ${String(pair[0])}; expected text`, {
+    remedy: 'Use { name: value }.',
+  })
 }
 
 function isPair(header: HeaderPair | { readonly key: string }): header is HeaderPair {

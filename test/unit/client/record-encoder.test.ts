@@ -27,6 +27,21 @@ function headersOf(random: Random): unknown {
 }
 
 describe('encoding a record', () => {
+  it('keeps the headers of any iterable', () => {
+    const pairs = [['a', 'b']]
+    for (const headers of [new Map(pairs), new Set(pairs), new Headers(pairs), pairs.values()]) {
+      expect(new RecordEncoder().headers(headers)).to.deep.equal(headersToBytes({ a: 'b' }))
+    }
+  })
+
+  it('refuses a header whose name is not text', () => {
+    for (const headers of [['a', 'b'], [null], [{ name: 'a', value: 'b' }], new Map([[7, 'b']])]) {
+      expect(() => new RecordEncoder().headers(headers))
+        .to.throw("header's name")
+        .with.property('name', 'USAGE')
+    }
+  })
+
   it('gives the same batch or error with reused memory as without', () => {
     withSeed(seedOfRun(), 'npm test -- test/unit/client/record-encoder.test.ts', (random) => {
       const builder = new RecordBatchBuilder()
