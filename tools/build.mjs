@@ -271,7 +271,12 @@ const minified = { ...forBrowsers, minify: true, sourcemap: false }
 
 /** The client alone, for the package `streambus-client`. */
 const clientBundles = {
-  node: { entryPoints: { 'client/index': 'src/client/index.ts' }, packages: 'external' },
+  node: {
+    entryPoints: { 'client/index': 'src/client/index.ts' },
+    packages: 'external',
+    plugins: [inlinedTables],
+    minifySyntax: true,
+  },
   browser: {
     ...forBrowsers,
     entryPoints: { 'client/browser': 'src/client/browser.ts' },
