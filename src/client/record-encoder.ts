@@ -60,7 +60,7 @@ export class RecordEncoder {
   headers(headers: Headers): readonly HeaderBytes[] {
     if (typeof headers !== 'object' || headers === null) return headersToBytes(headers)
     const count = Array.isArray(headers) ? this.setListed(headers) : this.setNamed(headers)
-    return count <= 0 ? headersToBytes(headers) : (this.listsByLength[count] ??= this.all.slice(0, count))
+    return count < 0 ? headersToBytes(headers) : (this.listsByLength[count] ??= this.all.slice(0, count))
   }
 
   /** Returns the number of headers, or -1 if one is unusual or wrong. So does `setNamed`. */
@@ -79,7 +79,7 @@ export class RecordEncoder {
       if (!Object.prototype.hasOwnProperty.call(headers, name)) continue
       if (!this.set(count++, name, headers[name as never])) return -1
     }
-    return count
+    return count === 0 && Symbol.iterator in headers ? -1 : count
   }
 
   private set(index: number, name: unknown, value: unknown): boolean {

@@ -27,6 +27,11 @@ function headersOf(random: Random): unknown {
 }
 
 describe('encoding a record', () => {
+  it('makes no new list for empty headers', () => {
+    const encoder = new RecordEncoder()
+    expect(encoder.headers({})).to.equal(encoder.headers([]))
+  })
+
   it('keeps the headers of any iterable', () => {
     const pairs = [['a', 'b']]
     for (const headers of [new Map(pairs), new Set(pairs), new Headers(pairs), pairs.values()]) {
