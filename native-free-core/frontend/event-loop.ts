@@ -12,8 +12,6 @@ export interface EventLoop {
   /** Runs the task in this turn, once no promise has callbacks left to run. Simulated loops leave it out. */
   afterPromises?(task: () => void): void
   after(delayMs: number, task: () => void): void
-  /** Like `after`, but doesn't keep the thread alive. Simulated loops leave it out. */
-  readonly afterIfAlive?: (delayMs: number, task: () => void) => void
   /** Runs the task until the returned function is called. Keeps the thread alive meanwhile. */
   every(intervalMs: number, task: () => void): () => void
 }

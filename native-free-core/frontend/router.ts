@@ -51,7 +51,7 @@ export interface RouterOptions {
 const longestNameBytes = 300
 
 export class Router {
-  readonly blocks: BlockPool
+  readonly blocks = new BlockPool()
   /** The gate of this thread. */
   readonly turns: ThreadGate
   readonly fetches: FetchService
@@ -79,7 +79,6 @@ export class Router {
     this.stages = stages
     this.tracer = options.tracer
     this.loop = loop
-    this.blocks = new BlockPool(loop.afterIfAlive)
     this.turns = new ThreadGate(loop, (kind) => metrics.longStep(kind))
     const budget = { usedBytes: 0, maxBytes: config.maxInFlightBytes }
     this.waitingBudget = budget

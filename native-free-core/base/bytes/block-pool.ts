@@ -12,9 +12,6 @@ const spareBytes = 24 << 20
 /** Room for a few of the largest batches. As new memory, every third would cause a full garbage collection. */
 const largeSpareBytes = 96 << 20
 const largestUsualBytes = 4 << 20
-const holdMs = 1000
-
-type After = (delayMs: number, task: () => void) => void
 
 /** Batches in bytes[start, end). */
 export interface Block {
@@ -28,15 +25,8 @@ export interface Block {
 
 export class BlockPool {
   private readonly kept = new FreeBlocks(keptBytes)
-  /** What a burst needs beyond that. The next full garbage collection takes it away, unless it is `held`. */
+  /** What a burst needs beyond that. The next full garbage collection takes it away. */
   private readonly spares = new Map<number, WeakRef<FreeBlocks>>()
-  private readonly held = new Set<FreeBlocks>()
-  private readonly after: After | undefined
-
-  /** With a timer, a release holds the spares for a while. Replacing them after a collection would cause the next. */
-  constructor(after?: After) {
-    this.after = after
-  }
 
   /** A block for `lengthBytes`; give it back with `release`. */
   take(lengthBytes: number, size = sizeFor(lengthBytes + headroomBytes)): Block {
@@ -53,13 +43,6 @@ export class BlockPool {
     let spare = this.spares.get(maxBytes)?.deref()
     if (spare === undefined) this.spares.set(maxBytes, new WeakRef((spare = new FreeBlocks(maxBytes))))
     spare.add(block)
-    this.hold(spare)
-  }
-
-  private hold(spare: FreeBlocks): void {
-    if (this.after === undefined || this.held.has(spare)) return
-    this.held.add(spare)
-    this.after(holdMs, () => this.held.delete(spare))
   }
 }
 

@@ -20,7 +20,6 @@ export const eventLoop: EventLoop = {
   nextTurn: (task) => void setImmediate(task),
   afterPromises: (task) => void Promise.resolve().then(() => process.nextTick(task)),
   after: (delayMs, task) => void setTimeout(task, delayMs),
-  afterIfAlive: (delayMs, task) => void setTimeout(task, delayMs).unref(),
   every: (intervalMs, task) => {
     const timer = setInterval(task, intervalMs)
     return () => clearInterval(timer)

@@ -16,7 +16,7 @@ type Limits = Pick<TransportOptions, 'maxPayloadBytes' | 'maxUnprovenBytes'>
 const pooledFromBytes = 8192
 /** A block may be twice as large as its frame, so a reader that is further behind gets exact copies. */
 const maxPooledBytes = 4 << 20
-const blocks = new BlockPool((delayMs, task) => setTimeout(task, delayMs).unref())
+const blocks = new BlockPool()
 
 export class WsSocket implements Socket {
   private readonly ws: WebSocket

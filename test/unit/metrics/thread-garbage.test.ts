@@ -45,26 +45,6 @@ describe("a thread's garbage", () => {
     expect(run<number>('native-free-core/threads/metrics/prometheus.js', body)).to.be.lessThan(50_000)
   })
 
-  it("includes a pool's spare blocks only once its timer has ended their hold", () => {
-    const body = `
-      const timers = []
-      const pool = globalThis.pool = new subject.BlockPool((_, task) => timers.push(task))
-      const burst = () => Array.from({ length: 20 }, () => pool.take(1e6)).map((block) => {
-        pool.release(block)
-        return new WeakRef(block)
-      })
-      const blocks = burst()
-      const aliveCount = async () => {
-        await new Promise(setImmediate)
-        gc()
-        return blocks.filter((block) => block.deref()).length
-      }
-      const inUse = await aliveCount()
-      timers.splice(0).forEach((task) => task())
-      console.log(JSON.stringify([inUse, await aliveCount()]))`
-    expect(run('native-free-core/base/bytes/block-pool.js', body)).to.deep.equal([20, 8])
-  })
-
   it('gets a larger young generation in threads that start after the tuning', () => {
     const inWorker = `require('node:worker_threads').parentPort.postMessage(${spaceOf}('new_space'))`
     const body = `
