@@ -6,12 +6,14 @@ import { parentPort, workerData } from 'node:worker_threads'
 import type { ArchiveSettings, FromArchiveWorker } from '#core/archive/worker-messages.js'
 import { setNativeCopy } from '#core/base/bytes/copy-bytes.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { guardZlib } from '../shared/guard-zlib.js'
 import { installNativeCrc32c } from '../shared/native-crc32c.js'
 import { ArchiveThread } from './archive-thread.js'
 import type { Rings } from './shard-logs.js'
 
 if (parentPort === null) throw new StreamBusError('USAGE', 'the archive runs in a worker thread only')
 
+guardZlib()
 installNativeCrc32c()
 setNativeCopy(Buffer.prototype)
 try {

@@ -7,6 +7,7 @@ import { setNativeCopy } from '#core/base/bytes/copy-bytes.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { FilterSettings, ToFilter } from '#core/frontend/workers/filter-messages.js'
 import { eventLoop } from '../shared/event-loop.js'
+import { guardZlib } from '../shared/guard-zlib.js'
 import { lowerThreadPriority } from '../shared/lower-thread-priority.js'
 import { installNativeCrc32c } from '../shared/native-crc32c.js'
 import { FilterThread } from './filter-thread.js'
@@ -18,6 +19,7 @@ const port = parentPort
 if (port === null) throw new StreamBusError('USAGE', 'filters run in a worker thread only')
 
 setTimeout(lowerThreadPriority, fullSpeedMs)
+guardZlib()
 installNativeCrc32c()
 setNativeCopy(Buffer.prototype)
 const thread = new FilterThread(workerData as FilterSettings, eventLoop, (message, transfer) =>

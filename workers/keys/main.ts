@@ -9,6 +9,7 @@ import { FrontEndMetrics } from '#core/frontend/figures/front-end-metrics.js'
 import type { FromKeys, KeysSettings, ToKeys } from '#core/frontend/workers/key-messages.js'
 import { createDisk } from '../shared/disk.js'
 import { eventLoop } from '../shared/event-loop.js'
+import { guardZlib } from '../shared/guard-zlib.js'
 import { installNativeCrc32c } from '../shared/native-crc32c.js'
 import { KeysThread } from './keys-thread.js'
 import { ShardLogs } from './logs.js'
@@ -19,6 +20,7 @@ if (port === null) throw new StreamBusError('USAGE', 'the key index runs in a wo
 
 const settings = workerData as KeysSettings
 const metrics = new FrontEndMetrics(settings.metrics, 'frontEnd')
+guardZlib()
 installNativeCrc32c()
 setNativeCopy(Buffer.prototype)
 const thread = new KeysThread({

@@ -7,7 +7,7 @@
  */
 import { createRequire } from 'node:module'
 import { workerData } from 'node:worker_threads'
-import { TerminationLock } from '#core/threads/mailbox/termination-lock.js'
+import { type LockData, TerminationLock } from '#core/threads/mailbox/termination-lock.js'
 
 interface Koffi {
   load(name: string): { func(signature: string): LibcFunction['call'] }
@@ -21,7 +21,7 @@ export interface LibcFunction {
 }
 
 /** Tests also run this file on the main thread, which has no worker data. */
-const lock = new TerminationLock((workerData as { terminationLock?: SharedArrayBuffer } | null)?.terminationLock)
+const lock = new TerminationLock((workerData as LockData | null)?.terminationLock)
 
 /** Returns undefined without Linux, glibc or koffi, and in a worker that is about to be terminated. */
 export function libcFunction(signature: string): LibcFunction | undefined {

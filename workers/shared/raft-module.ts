@@ -8,6 +8,7 @@ import type * as V8 from 'node:v8'
 import type * as Zlib from 'node:zlib'
 import { MessageChannel } from 'node:worker_threads'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { guardZlib } from './guard-zlib.js'
 
 const places = ['./raft.wasm', '../../native-free-core/cluster/metadata/raft/raft.wasm.br']
 
@@ -23,7 +24,10 @@ export function loadRaftModule(base = import.meta.url): WebAssembly.Module {
   // nothing.
   const load = createRequire(import.meta.url)
   const { setFlagsFromString } = load('node:v8') as typeof V8
-  const zlib = () => load('node:zlib') as typeof Zlib
+  const zlib = (): typeof Zlib => {
+    guardZlib()
+    return load('node:zlib') as typeof Zlib
+  }
   // Re-optimising code that runs a few hundred times a second costs 6 MB and gains nothing (measured).
   setFlagsFromString('--no-wasm-tier-up')
   setFlagsFromString('--no-wasm-dynamic-tiering')

@@ -11,6 +11,7 @@ import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { ExportResult, StoreSpan, TracingSettings } from '#core/frontend/tracing/tracing-messages.js'
 import { releaseVersion } from '#core/version.js'
 import { parseTraceParent, SpanAttribute } from '#core/wire/protocol/tracing.js'
+import { guardZlib } from '../shared/guard-zlib.js'
 import { lowerThreadPriority } from '../shared/lower-thread-priority.js'
 
 const port = parentPort
@@ -32,6 +33,7 @@ const collect: SpanProcessor = {
 const tracer = new TracerProvider({ resource, spanProcessors: [collect] }).getTracer('streambus', releaseVersion)
 const exporter = new OTLPTraceExporter({ url })
 
+guardZlib()
 lowerThreadPriority()
 port.on('message', (spans: readonly StoreSpan[]) => {
   for (const span of spans) record(span)

@@ -2,8 +2,9 @@
  * Starts, commands, awaits and stops the threads of one run, and the pacer if the load has a rate.
  * Runs on: main. Touches: worker threads, their shared memory.
  */
-import { Worker } from 'node:worker_threads'
+import type { Worker } from 'node:worker_threads'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { GuardedWorker } from '#src/broker/threads/guarded-worker.js'
 import { findWorkers } from '#src/broker/worker-files.js'
 import type { LoadPlan } from './load-options.js'
 import { clockMs } from './clock.js'
@@ -66,7 +67,7 @@ class LoadHandle {
 }
 
 function startWorker(workerData: ThreadData): Worker {
-  return new Worker(`${findWorkers()}/load.js`, { workerData, name: `bench ${workerData.role}` } as object)
+  return new GuardedWorker(`${findWorkers()}/load.js`, { workerData, name: `bench ${workerData.role}` } as object)
 }
 
 export interface ThreadResults {

@@ -3,8 +3,11 @@
  * Runs on: load threads and the pacer thread. Touches: its port.
  */
 import { readlinkSync } from 'node:fs'
+import { createRequire } from 'node:module'
 import { parentPort, workerData } from 'node:worker_threads'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import type { LockData } from '#core/threads/mailbox/termination-lock.js'
+import { guardZlibWith } from '#core/threads/mailbox/zlib-guard.js'
 import { ThreadMemory } from '../thread-memory.js'
 import { ConsumingDriver } from './consuming.js'
 import { DeliveringDriver } from './delivering.js'
@@ -34,6 +37,7 @@ function reportError(thrown: unknown): void {
 }
 
 function runLoad(data: LoadThreadData): void {
+  guardZlibWith(createRequire(import.meta.url), workerData as LockData)
   const driver = new drivers[data.plan.kind]({ data, memory: new ThreadMemory(data.memory) })
   const act = async (request: ThreadRequest): Promise<void> => {
     if (request.type === 'stop') return driver.stop()
