@@ -63,9 +63,11 @@ const getter: Getter<readonly HeaderPair[]> = {
 /** Starts the record's span, whose context goes into the headers unless the record has a context of its own. */
 export function withSendSpan(record: ProducerRecord, registry: Registry): TracedRecord {
   if (registry.trace === undefined) return withTraceHeaders(record, registry)
-  const { span, context } = startSpan(registry, 'send', record, {})
   // A spread would lose the fields that are getters, such as those of a consumed record.
-  const { topic, partition, key, value, timestampMs, headers } = record
+  const { topic, partition, key, value, timestampMs } = record
+  // An iterator of headers can be read only once.
+  const headers = headerPairs(record.headers)
+  const { span, context } = startSpan(registry, 'send', { topic, headers }, {})
   const traced = withTraceHeaders({ topic, partition, key, value, timestampMs, headers }, registry, context)
   if (!span.isRecording()) return traced
   const end: EndSpan = (error, chosen, offset = -1) => {

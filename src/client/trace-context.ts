@@ -65,18 +65,20 @@ export function findTracing(): Tracing | undefined {
 }
 
 /** Returns the record with the active context added to its headers. Existing headers are left unchanged. */
-export function withTraceHeaders<Record extends Pick<ProducerRecord, 'headers'>>(
-  record: Record,
+export function withTraceHeaders(
+  record: ProducerRecord,
   { context, propagation }: Tracing,
   active = context.active(),
-): Record {
+): ProducerRecord {
   const added: HeaderPair[] = []
   propagation.inject(active, added, setter)
   if (added.length === 0) return record
+  // A spread would lose the fields that are getters, such as those of a consumed record.
+  const { topic, partition, key, value, timestampMs } = record
   const given = headerPairs(record.headers)
   const names = new Set(given.map(([name]) => name.toLowerCase()))
   const missing = added.filter(([name]) => !names.has(name.toLowerCase()))
-  return missing.length === 0 ? record : { ...record, headers: [...given, ...missing] }
+  return { topic, partition, key, value, timestampMs, headers: [...given, ...missing] }
 }
 
 /**

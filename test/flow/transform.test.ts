@@ -52,6 +52,12 @@ describe('transform with dead letters', () => {
     expect(await at.values('out')).to.eql([2])
   })
 
+  it('writes a record whose fields are getters', async () => {
+    const output = Object.create({}, { topic: { get: () => 'out' }, value: { get: () => '7' } })
+    await transform((record, tx) => record.offset === 0 && tx.write(output))
+    expect(await at.values('out')).to.eql([7])
+  })
+
   it('refuses its own input as the topic', async () => {
     expect((await failureOf(transform(check, 'in'))).message).to.contain('reads itself')
   })

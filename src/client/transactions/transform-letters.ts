@@ -124,7 +124,9 @@ class HeldWrites {
   private hold(record: ProducerRecord): true {
     const key = copyOf(record.key ?? null, 'key')
     const headers = headerPairs(record.headers).map(([name, value]) => [name, copyOf(value, `header ${name}`)] as const)
-    this.records.push({ ...record, key, value: copyOf(record.value, 'value'), headers })
+    // The spread keeps unknown fields for the producer to report, but no getters.
+    const { topic, partition, timestampMs } = record
+    this.records.push({ ...record, topic, partition, timestampMs, key, value: copyOf(record.value, 'value'), headers })
     return true
   }
 }

@@ -28,6 +28,12 @@ describe('a flow', () => {
     expect(test.read('out')).to.eql([2, 'x'].map((value) => ({ key: 'k', value, timestampMs: 7, headers: { b: 'c' } })))
   })
 
+  it('writes headers that can be read only once', () => {
+    const test = testFlow((app) => app.from('in').to('out', { headers: () => new Map([['b', 'c']]).entries() }))
+    test.send('in', { value: 1 })
+    expect(test.read('out')[0].headers).to.eql({ b: 'c' })
+  })
+
   it('keeps what JSON would lose through keyBy and state', () => {
     const value = {
       big: 2n ** 63n,

@@ -76,6 +76,27 @@ describe("the client's spans", () => {
     for (const span of spans) expect(span.parentSpanContext?.spanId).to.equal(parentSpanId)
   })
 
+  for (const hasSpans of [true, false]) {
+    it(`keep one-shot headers and a consumed record's fields, ${hasSpans ? 'with' : 'without'} spans`, async () => {
+      const headers = new Map(Object.entries({ a: 'b', traceparent: newTrace().traceparent })).entries()
+      const read = async () => {
+        const all = []
+        await consumer().run({ eachRecord: (one) => void all.push(one) })
+        return all
+      }
+      const tracer = trace.getTracer('test')
+      if (!hasSpans) trace.disable()
+      await client.producer().send({ ...record, key: 'k' })
+      await tracer.startActiveSpan('job', async () => {
+        await client.producer().send((await read())[0])
+        await client.producer().send({ ...record, headers })
+      })
+      const [, copy, last] = await read()
+      expect([copy.keyText(), copy.text()]).to.deep.equal(['k', 'v'])
+      expect(last.headers.map(({ key }) => key)).to.deep.equal(['a', 'traceparent'])
+    })
+  }
+
   it('link to the producer for a batch, and inside another span', async () => {
     await client.producer().sendBatch([record, record])
     const sent = spans.splice(0).map(idOf)

@@ -2,7 +2,7 @@
  * The steps that write records: to a program's topic, through a `keyBy`, and aside when they are late.
  * Runs on: main thread of clients. Touches: nothing.
  */
-import { type BytesLike, bytesOrNull, headersToBytes } from '../../text-bytes.js'
+import { type BytesLike, bytesOrNull, headerPairs, headersToBytes } from '../../text-bytes.js'
 import { checkUnrounded, durationMs, newKey, synchronous } from '../checks.js'
 import type { LateOptions, SinkOptions } from '../flow-types.js'
 import type { CodedTopic, Graph } from '../graph.js'
@@ -17,7 +17,8 @@ function checked(encoded: BytesLike | null, what: string): BytesLike | null {
 export function writerOf<Value>(host: StepHost, sink: CodedTopic, options: SinkOptions<Value> = {}): Emit {
   return (value, key, timestampMs) => {
     host.checkTime(sink.name, timestampMs)
-    const headers = synchronous(options.headers?.(value as Value))
+    const given = synchronous(options.headers?.(value as Value))
+    const headers = given && headerPairs(given)
     headersToBytes(headers)
     host.write({
       topic: sink.name,
