@@ -8,15 +8,15 @@ import { RecordSchema } from '#core/frontend/schemas/record-schema.js'
 import { type BadRecord, plainKey, type ResultOf, type TaskOf } from '#core/frontend/workers/schema-messages.js'
 import { RecordBatchView, RecordReader } from '#core/storage/log/record-batch.js'
 import type { SchemaKey } from '#core/wire/schemas/framing.js'
-import { unpack } from '../shared/unpack.js'
 import type { ValueReader } from './format.js'
 import { readerOf, reasonOf } from './readers.js'
+import { unpackedAhead } from './unpack-ahead.js'
 
 const place = new RecordSchema('value')
 
 export function checkBatch(task: TaskOf<'check'>): ResultOf<'check'> {
   if (task.batches.length === 0) return { bad: [] }
-  const record = new RecordReader().over(new RecordBatchView(task.batches), unpack)
+  const record = new RecordReader().over(new RecordBatchView(task.batches), unpackedAhead)
   const readers = new Map<SchemaKey, ValueReader | null | undefined>()
   const bad: BadRecord[] = []
   let isComplete = true

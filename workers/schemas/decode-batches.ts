@@ -7,13 +7,10 @@ import { RecordSchema } from '#core/frontend/schemas/record-schema.js'
 import type { NeededSchemas, ResultOf, TaskOf } from '#core/frontend/workers/schema-messages.js'
 import { maxRecordHeaders, RecordBatchView, RecordReader } from '#core/storage/log/record-batch.js'
 import type { SchemaKey } from '#core/wire/schemas/framing.js'
-import { unpack } from '../shared/unpack.js'
 import { DecodedBatches, type DecodedPart } from './decoded-batches.js'
 import { readerOf } from './readers.js'
+import { fullBytes, hasRecordsFrom, turnMs, unpackedAhead } from './unpack-ahead.js'
 
-/** A task ends early at either limit, so that other tasks get their turn. */
-const fullBytes = 512 * 1024
-const turnMs = 20
 const places = [new RecordSchema('key'), new RecordSchema('value')] as const
 
 class WholeRecord extends RecordReader {
@@ -47,14 +44,14 @@ export function decodeBatches(task: TaskOf<'decode'>): ResultOf<'decode'> {
   return { decoded: output.take() }
 }
 
-/** Markers and empty batches come without a reader. */
-function* readable({ batches }: TaskOf<'decode'>): Generator<[RecordBatchView, WholeRecord | undefined]> {
+/** Markers, empty batches and those before the offset come without a reader. */
+function* readable({ batches, fromOffset }: TaskOf<'decode'>): Generator<[RecordBatchView, WholeRecord | undefined]> {
   const record = new WholeRecord()
   for (const batch = new RecordBatchView(batches); batch.position < batches.length; batch.position += batch.sizeBytes) {
-    const hasRecords = !batch.isControl && batch.recordCount > 0
+    const hasRecords = hasRecordsFrom(batch, fromOffset)
     try {
       if (hasRecords && !batch.crcMatches()) return
-      if (hasRecords) for (record.over(batch, unpack); record.next(); );
+      if (hasRecords) for (record.over(batch, unpackedAhead); record.next(); );
     } catch {
       return
     }

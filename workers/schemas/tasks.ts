@@ -10,6 +10,7 @@ import { checkBatch } from './check-batch.js'
 import { decodeBatches } from './decode-batches.js'
 import { difference } from './difference.js'
 import { formats, reasonOf } from './readers.js'
+import { unpackAhead } from './unpack-ahead.js'
 
 const maxProblems = 10
 
@@ -47,6 +48,7 @@ export function runTask({ name, task }: ToSchemas, timeout: number = schemaLimit
   // Main sends each name with its own kind of task.
   scope['work'] = () => tasks[name](task as never)
   try {
+    if ('batches' in task) unpackAhead(task)
     return {
       result: limited.runInContext(scope, { timeout, displayErrors: false }),
       tookMs: performance.now() - startMs,
