@@ -8,6 +8,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'n
 import { tmpdir } from 'node:os'
 import { dirname } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { compileFunction } from 'node:vm'
 import { TerminationLock } from '#core/threads/mailbox/termination-lock.js'
 import { findWorkers } from '#src/broker/worker-files.js'
 
@@ -73,6 +74,16 @@ describe('a worker inside zlib', () => {
       }
     })
   }
+
+  it("gets its lock from the single executable's pool too", async () => {
+    const job = "module.exports.default = () => require('node:worker_threads').workerData.terminationLock"
+    const require = (name) => process.getBuiltinModule(name) ?? { textAsset: () => job }
+    const module = {}
+    const source = readFileSync('tools/executable/embedded/piscina.cjs', 'utf8')
+    compileFunction(source, ['require', 'module'])(require, module)
+    const pool = new module.exports.Piscina({ filename: 'jobs.js', workerData: { terminationLock: 'lock' } })
+    expect(await pool.run({})).to.equal('lock')
+  })
 
   it('is guarded in every bundle that loads zlib', () => {
     const has = (name: string, code: RegExp) => code.test(readFileSync(`${findWorkers()}/${name}`, 'utf8'))

@@ -32,6 +32,13 @@ describe('the job pool', () => {
     rmSync(folder, { recursive: true })
   })
 
+  it('makes a second stop wait for the threads too', async () => {
+    await startEndless('compact')
+    const order: number[] = []
+    await Promise.all([1, 2].map((call) => pool.stop().then(() => order.push(call))))
+    expect(order).to.deep.equal([1, 2])
+  })
+
   async function startEndless(kind: 'scrub' | 'compact') {
     const { port1, port2: port } = new MessageChannel()
     const controller = new AbortController()

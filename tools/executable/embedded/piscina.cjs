@@ -14,8 +14,9 @@ Promise.resolve(module.exports.default(threads.workerData)).then((result) => thr
 `
 
 class Piscina extends EventEmitter {
-  constructor({ filename, resourceLimits }) {
+  constructor({ filename, resourceLimits, workerData }) {
     super()
+    this.workerData = workerData
     this.resourceLimits = resourceLimits
     this.code = textAsset(`workers/${basename(filename)}`)
     this.workers = new Set()
@@ -26,7 +27,7 @@ class Piscina extends EventEmitter {
     return new Promise((resolve, reject) => {
       const worker = new Worker(this.code + runAndTell, {
         eval: true,
-        workerData: job,
+        workerData: { ...this.workerData, ...job },
         transferList,
         resourceLimits: this.resourceLimits,
       })
