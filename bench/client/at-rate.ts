@@ -22,6 +22,8 @@ import type { FlatOutLoad } from './flat-out.js'
 export interface RateLoad extends FlatOutLoad {
   readonly rate: number
   readonly batchBytes: number
+  /** Replaces `brokerPid` for a cluster. */
+  readonly brokerPids?: readonly number[]
 }
 
 export type RateAnswer = Pick<RunResult, 'seconds' | 'recordsPerSecond' | 'latency' | 'figures' | 'void'>
@@ -87,11 +89,11 @@ class TimedWriter implements PacedWork {
   }
 
   async measure(pacer: Pacer): Promise<RateAnswer> {
-    const { brokerPid = 0 } = this.load
-    const [countBefore, cpuBefore] = [this.values.count, cpuSecondsOf(brokerPid)]
+    const { brokerPid = 0, brokerPids = [brokerPid] } = this.load
+    const [countBefore, cpuBefore] = [this.values.count, cpuSecondsOf(...brokerPids)]
     const seconds = await this.run(pacer, this.load.seconds)
     const records = this.values.count - countBefore
-    const figures = { brokerSecondsPerMillion: ((cpuSecondsOf(brokerPid) - cpuBefore) / records) * 1e6 }
+    const figures = { brokerSecondsPerMillion: ((cpuSecondsOf(...brokerPids) - cpuBefore) / records) * 1e6 }
     const produce = this.memory.produce.result()!
     const problem = latenessProblem(this.memory.lateness.result(), produce, undefined)
     const answer = { seconds, recordsPerSecond: records / seconds, latency: { produce }, figures }

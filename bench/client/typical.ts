@@ -22,7 +22,8 @@ export interface TypicalLoad {
   readonly rate: number
   readonly seconds: number
   readonly warmUpSeconds: number
-  readonly brokerPid: number
+  readonly copies: number
+  readonly brokerPids: readonly number[]
 }
 
 export interface TypicalAnswer {
@@ -44,7 +45,7 @@ export async function typical(
   const { topic, partitions, members } = load
   const clients = await Promise.all(Array.from({ length: members + load.producers }, () => connect(load.target)))
   const admin = clients[0]!.admin()
-  await admin.createTopic({ name: topic, partitions })
+  await admin.createTopic({ name: topic, partitions, replicationFactor: load.copies })
   const traffic = new Traffic(load, clients.slice(members))
   const consumers = await Promise.all(clients.slice(0, members).map((client) => traffic.join(client)))
   await traffic.run(load.warmUpSeconds)
@@ -99,9 +100,9 @@ class Traffic {
   }
 
   async run(seconds: number): Promise<TypicalAnswer> {
-    const { brokerPid } = this.load
+    const { brokerPids } = this.load
     this.latencies = new LatencyHistogram()
-    const [sentBefore, cpuBefore, startMs] = [this.sentCount, cpuSecondsOf(brokerPid), performance.now()]
+    const [sentBefore, cpuBefore, startMs] = [this.sentCount, cpuSecondsOf(...brokerPids), performance.now()]
     await this.write(startMs, startMs + seconds * 1000)
     await Promise.all(this.producers.map((producer) => producer.flush()))
     const limitMs = performance.now() + readLimitMs
@@ -111,7 +112,7 @@ class Traffic {
     return {
       counted: this.sentCount - sentBefore,
       seconds: (performance.now() - startMs) / 1000,
-      brokerSeconds: cpuSecondsOf(brokerPid) - cpuBefore,
+      brokerSeconds: cpuSecondsOf(...brokerPids) - cpuBefore,
       latency: this.latencies.result(),
     }
   }

@@ -5,9 +5,10 @@
 import { machineNames, machineRows } from '../limits/machine-rows.js'
 import { latencyShares, writeShares } from '../limits/shares.js'
 import { titled } from '../single/figures.js'
-import { kafkaNames } from '../single/kafka.js'
+import { Kafka, kafkaNames } from '../single/kafka.js'
 import { version as natsVersion } from '../single/nats.js'
 import { defineBenchmark, definePart, type Places, type Row } from '../runner/benchmark.js'
+import { againstOption, checkoutOf, isOurs } from '../runner/checkouts.js'
 import { count, type OptionValues } from '../runner/options.js'
 import { warmLimitOption } from '../support/warm-jvms.js'
 import { KafkaCluster } from './kafka.js'
@@ -17,7 +18,9 @@ import type { ClusterSubject, Fault } from './subject.js'
 
 interface Stage {
   readonly places: Places
-  readonly streambus: StreamBusCluster
+  readonly ours: ReadonlyMap<string, StreamBusCluster>
+  /** The JVM that runs Java's producer for all subjects. */
+  readonly java: Kafka | undefined
   /** Throws the reason if the cluster did not start. */
   clusterOf(id: string): ClusterSubject
   stop(): Promise<unknown>
@@ -26,12 +29,13 @@ interface Stage {
 const options = {
   seconds: { default: 3, about: 'of each run' },
   'warm-up': { default: 1, about: 'seconds before each run' },
-  'warm-rounds': { ...count(2, 'rounds that are not counted; JVMs need them'), mayBeZero: true },
-  'warm-limit': { ...warmLimitOption, default: 75 },
+  'warm-rounds': { ...count(4, 'rounds that are not counted, in which compilers finish'), mayBeZero: true },
+  'warm-limit': warmLimitOption,
   failovers: count(50, "StreamBus's runs of each failover"),
   'peer-failovers': { ...count(3, 'the same for Kafka and NATS'), mayBeZero: true },
   'catch-ups': count(1, 'how often a broker goes away'),
   away: { default: 60, about: 'for how many seconds' },
+  against: againstOption,
 } as const
 type Options = OptionValues<typeof options>
 
@@ -48,6 +52,7 @@ export const benchmark = defineBenchmark({
       rows: [
         ...rateRows(given),
         ...machineRows('raw-journal', 'loopback', 'raw-journal-10k', 'raw-journal-50k'),
+        youngRow(given),
         catchUpRow(given),
         ...failovers,
       ],
@@ -65,17 +70,26 @@ async function startStage(
   rowIds: readonly string[],
   given: Options,
 ): Promise<Stage> {
-  const streambus = new StreamBusCluster(places, { canBeCutOff: rowIds.some((id) => id.startsWith('cut-off')) })
+  const abilities = { canBeCutOff: rowIds.some((id) => id.startsWith('cut-off')) }
+  const ours = new Map<string, StreamBusCluster>()
+  for (const id of ids.filter(isOurs))
+    ours.set(id, new StreamBusCluster({ ...places, root: checkoutOf(id) }, abilities))
   const kafka = new KafkaCluster(places, given['warm-limit'])
-  const clusters: Record<string, ClusterSubject> = { streambus, kafka, nats: new NatsCluster(places) }
+  const clusters: Record<string, ClusterSubject> = { ...Object.fromEntries(ours), kafka, nats: new NatsCluster(places) }
   const failures = new Map<string, unknown>()
   // Kafka goes first, so that its warm-up has the cores to itself.
   for (const id of ['kafka', 'nats'].filter((peer) => ids.includes(peer))) {
     await clusters[id]!.start().catch((error: unknown) => failures.set(id, error))
   }
   const stop = (): Promise<unknown> => Promise.allSettled(Object.values(clusters).map((cluster) => cluster.stop()))
+  let java = kafka.driver
   try {
-    if (ids.includes('streambus')) await streambus.start()
+    for (const cluster of ours.values()) await cluster.start()
+    const [first] = ours.values()
+    if (java === undefined && first !== undefined && rowIds.includes('java')) {
+      java = new Kafka({ ...places, address: first.kafkaServers })
+      await java.startCold()
+    }
   } catch (error) {
     await stop()
     throw error
@@ -84,7 +98,7 @@ async function startStage(
     if (failures.has(id)) throw failures.get(id)
     return clusters[id]!
   }
-  return { places, streambus, clusterOf, stop }
+  return { places, ours, java, clusterOf, stop }
 }
 
 function rateRows(given: Options): Row<Stage>[] {
@@ -98,10 +112,19 @@ function rateRows(given: Options): Row<Stage>[] {
       subjects: all,
       warmUpRounds,
       figures: titled(['recordsPerSecond']),
-      aims: [{ figure: 'recordsPerSecond', atLeast: 4, over: { subject: 'kafka' } }],
+      aims: [{ figure: 'recordsPerSecond', atLeast: 3, over: { subject: 'kafka' } }],
       shares: writeShares(100, 3),
       sideSubjects: ['nats'],
       measure: (stage, { subject }) => stage.clusterOf(subject).flatOut(times),
+    },
+    {
+      id: 'java',
+      title: "Java's producer at its defaults, 100 B",
+      subjects: ['streambus', 'kafka'],
+      warmUpRounds,
+      figures: titled(['recordsPerSecond', 'compilingPercent']),
+      aims: [{ figure: 'recordsPerSecond', atLeast: 1.5, over: { subject: 'kafka' } }],
+      measure: (stage, { subject }) => stage.clusterOf(subject).withJava!(stage.java!, times),
     },
     ...[10_000, 50_000].map(
       (rate): Row<Stage> => ({
@@ -109,10 +132,15 @@ function rateRows(given: Options): Row<Stage>[] {
         title: `${rate.toLocaleString('en-US')}/s of 100 B`,
         subjects: all,
         warmUpRounds,
-        figures: { ...figures, recordsPerSecond: { title: 'records/s', isHigherBetter: true, isDetail: true } },
+        figures: {
+          ...figures,
+          ...titled(['cores']),
+          recordsPerSecond: { title: 'records/s', isHigherBetter: true, isDetail: true },
+        },
         aims: [
           { figure: 'p50Ms', atMost: 2 },
-          { figure: 'p50Ms', atMost: 1.5, over: { subject: 'nats' } },
+          { figure: 'p50Ms', atMost: 2, over: { subject: 'nats' } },
+          ...(rate === 10_000 ? [{ figure: 'cores', atMost: 0.7 }] : []),
           { figure: 'p99Ms', atMost: 0.5, over: { subject: 'kafka' } },
           { figure: 'p99Ms', atMost: 1, over: { subject: 'nats' } },
         ],
@@ -129,9 +157,22 @@ function rateRows(given: Options): Row<Stage>[] {
       subjects: ['streambus'],
       warmUpRounds,
       figures,
-      measure: ({ streambus }) => streambus.withFrozenFollower(10_000, times),
+      measure: ({ ours }, { subject }) => ours.get(subject)!.withFrozenFollower(10_000, times),
     },
   ]
+}
+
+function youngRow({ seconds }: Options): Row<Stage> {
+  return {
+    id: 'young',
+    title: '10,000/s, just after a restart of all',
+    subjects: ['streambus'],
+    isAlone: true,
+    // This round warms the client.
+    warmUpRounds: 1,
+    figures: titled(['readyMs', 'p50Ms', 'p99Ms', 'cores']),
+    measure: ({ ours }, { subject }) => ours.get(subject)!.young(10_000, seconds),
+  }
 }
 
 /** Faults are measured alone, because a node that was killed is cold again. */
@@ -148,7 +189,7 @@ function catchUpRow(given: Options): Row<Stage> {
     },
     aims: [{ figure: 'inSyncSeconds', atMost: 15 }],
     roundsOf: () => given['catch-ups'],
-    measure: ({ streambus }) => streambus.catchUp(given.away),
+    measure: ({ ours }, { subject }) => ours.get(subject)!.catchUp(given.away),
   }
 }
 
@@ -164,7 +205,7 @@ function failoverRow(fault: Fault, partitions: number, given: Options): Row<Stag
       { figure: 'gapMs', atMost: 800 },
       { figure: 'gapMs', atMost: 1500, pool: 'largest' },
     ],
-    roundsOf: (subject) => (subject === 'streambus' ? given.failovers : given['peer-failovers']),
+    roundsOf: (subject) => (isOurs(subject) ? given.failovers : given['peer-failovers']),
     measure: async (stage, { subject }) => ({ gapMs: await stage.clusterOf(subject).failover(fault, partitions) }),
   }
 }

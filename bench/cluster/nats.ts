@@ -7,7 +7,7 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { LatencyResult } from '#src/tools/bench/run-result.js'
 import { fetchNats, type NatsPrograms, rateIn } from '../single/nats.js'
-import { pause, runTool } from '../support/processes.js'
+import { cpuSecondsOf, pause, runTool } from '../support/processes.js'
 import { type Probe, ServerProcess } from '../support/server-process.js'
 import type { Figures, Places } from '../runner/benchmark.js'
 import {
@@ -81,9 +81,12 @@ export class NatsCluster implements ClusterSubject {
   }
 
   async atRate(rate: number, { seconds, warmUpSeconds }: Times): Promise<Figures> {
+    const pids = this.nodes.map(({ pid }) => pid)
+    const cpuBefore = cpuSecondsOf(...pids)
     const answer = await this.drive('rate', { rate, seconds, warm: warmUpSeconds })
     if (answer.failed !== 0) throw new Error(`${answer.failed} messages failed`)
-    return latencyFigures(answer.latency, answer.records / answer.seconds)
+    const cores = (cpuSecondsOf(...pids) - cpuBefore) / answer.seconds
+    return { ...latencyFigures(answer.latency, answer.records / answer.seconds), cores }
   }
 
   async failover(fault: Fault): Promise<number> {

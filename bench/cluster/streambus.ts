@@ -2,6 +2,7 @@
  * Three StreamBus brokers, each a process. They acknowledge what two of them have synced.
  * Runs on: main. Touches: processes, loopback, load threads.
  */
+import { mkdtempSync } from 'node:fs'
 import { join } from 'node:path'
 import type { LoadOptions } from '#src/tools/bench/load-options.js'
 import { runLoad } from '#src/tools/bench/run-load.js'
@@ -14,6 +15,10 @@ import { pause } from '../support/processes.js'
 import { clientWarmUp } from '../single/streambus.js'
 import type { Figures, Places } from '../runner/benchmark.js'
 import { followedBy } from '../support/followed-by.js'
+import { ClientProcess } from '../client/client-process.js'
+import type { FlatOutLoad } from '../client/flat-out.js'
+import type { Kafka } from '../single/kafka.js'
+import { defaultBatchBytes, JavaProducer } from './java-producer.js'
 import { SteadyWriter } from './steady-writer.js'
 import { type ClusterSubject, type Fault, latencyFigures, type Times } from './subject.js'
 
@@ -30,32 +35,61 @@ type Load = Omit<LoadOptions, 'kind'>
 export class StreamBusCluster implements ClusterSubject {
   private readonly places: Places
   private readonly canBeCutOff: boolean
+  private readonly loads: ClientProcess
+  private readonly java = new JavaProducer(defaultBatchBytes)
   private cluster: LocalCluster | undefined
   private client: Client | undefined
   private topic = { name: '', partitions: 0 }
   private topicCount = 0
 
+  /** The brokers and the warm client are those of `places.root`. */
   constructor(places: Places, { canBeCutOff }: { canBeCutOff: boolean }) {
     this.places = places
+    this.loads = new ClientProcess(places.root)
     this.canBeCutOff = canBeCutOff
   }
 
   async start(): Promise<void> {
     const program = [join(this.places.root, 'bin/streambus.js')]
-    const folder = join(this.places.folder, 'streambus')
+    const folder = mkdtempSync(join(this.places.folder, 'streambus-'))
     // Brokers on machines of their own use this front end.
-    const config = { chaos: this.canBeCutOff, frontEnd: 'ws' }
+    const config = { chaos: this.canBeCutOff, frontEnd: 'ws', kafkaPort: 0 }
     this.cluster = await LocalCluster.start({ program, folder, config })
     this.client = await connect({ servers: this.cluster.servers })
   }
 
-  async flatOut(times: Times): Promise<Figures> {
-    const { recordsPerSecond } = await this.produce({ ...times, warmUpSeconds: clientWarmUp(times), lingerMs: 5 })
-    return { recordsPerSecond }
+  get kafkaServers(): string {
+    return this.cluster!.kafkaServers.join()
+  }
+
+  flatOut(times: Times): Promise<Figures> {
+    return this.loads.run('flatOut', this.loadOf(times, 5))
+  }
+
+  withJava(driver: Kafka, times: Times): Promise<Figures> {
+    return this.java.run(driver, this.kafkaServers, times)
   }
 
   async atRate(rate: number, times: Times): Promise<Figures> {
-    return figuresOf(await this.produce({ ...paced(times), rate }))
+    const brokerPids = this.cluster!.brokers.map(({ pid }) => pid!)
+    const answer = await this.loads.run('atRate', { ...this.loadOf(times, 0), rate, batchBytes: 65_536, brokerPids })
+    const cores = (answer.figures!['brokerSecondsPerMillion']! * answer.recordsPerSecond) / 1e6
+    return { ...figuresOf(answer), cores }
+  }
+
+  /** Stops all brokers, starts them again, and measures from the moment that they are ready. */
+  async young(rate: number, seconds: number): Promise<Figures> {
+    await Promise.all(this.cluster!.brokers.map((broker) => broker.stop()))
+    const startMs = performance.now()
+    await this.cluster!.startAll()
+    const readyMs = performance.now() - startMs
+    return { ...(await this.atRate(rate, { warmUpSeconds: 0.1, seconds })), readyMs }
+  }
+
+  /** A topic has three copies by default. */
+  private loadOf(times: Times, lingerMs: number): FlatOutLoad {
+    const place = { target: { servers: this.cluster!.servers }, topic: `bench-${this.topicCount++}`, partitions: 1 }
+    return { ...place, ...times, lingerMs, recordBytes: 100, flush: 'commit', brokerPid: undefined }
   }
 
   /** The follower freezes when the warm-up is over. */
@@ -172,7 +206,7 @@ function paced(times: Times): Load {
   return { seconds: times.seconds, warmUpSeconds: clientWarmUp(times), batchBytes: 65_536, lingerMs: 0 }
 }
 
-function figuresOf({ latency, recordsPerSecond }: RunResult): Figures {
+function figuresOf({ latency, recordsPerSecond }: Pick<RunResult, 'latency' | 'recordsPerSecond'>): Figures {
   return latencyFigures(latency.produce!, recordsPerSecond)
 }
 

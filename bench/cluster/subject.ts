@@ -4,6 +4,7 @@
  */
 import { freePort } from '#src/tools/bench/free-port.js'
 import type { LatencyResult } from '#src/tools/bench/run-result.js'
+import type { Kafka } from '../single/kafka.js'
 import type { ServerProcess } from '../support/server-process.js'
 import type { Figures } from '../runner/benchmark.js'
 
@@ -18,6 +19,8 @@ export interface ClusterSubject {
   start(): Promise<void>
   /** Writes to one partition. */
   flatOut(times: Times): Promise<Figures>
+  /** The same with Java's producer at its defaults. */
+  withJava?(driver: Kafka, times: Times): Promise<Figures>
   atRate(rate: number, times: Times): Promise<Figures>
   /** Milliseconds without an acknowledgement after a leader's fault. The node is back when it resolves. */
   failover(fault: Fault, partitions: number): Promise<number>

@@ -16,18 +16,14 @@ const singleRows = [
   'loopback,raw-segment,raw-journal-10k,start,memory',
 ].join()
 const kafkaRows = '100-default,1k-default,consume,kcat,kcat-consume,wide,consume-wide,raw-segment,loopback'
-const clusterRows = 'flat-out,rate-10000,raw-journal,loopback,raw-journal-10k,killed-100'
+const clusterRows = 'flat-out,java,rate-10000,raw-journal,loopback,raw-journal-10k,killed-100'
 
 const archiveRows = 'produce,first-backup,transactions,tiered-folder,tiered-s3,restore,standby,hold,memory'
 
 /** Each benchmark has its options, its rounds, and the minutes that they take on two cores. */
 export const releaseRuns: Readonly<Record<string, readonly [args: string, rounds: number, minutes: number]>> = {
   single: [`--only ${singleRows} --seconds 1 --side-rounds 3`, 7, 29],
-  cluster: [
-    `--only ${clusterRows} --seconds 2 --warm-rounds 1 --failovers 3 --peer-failovers 1 --side-rounds 3`,
-    7,
-    6.4,
-  ],
+  cluster: [`--only ${clusterRows} --seconds 2 --failovers 3 --peer-failovers 1 --side-rounds 3`, 7, 6.4],
   kafka: [`--only ${kafkaRows} --seconds 1 --side-rounds 3`, 7, 8],
   secure: ['--seconds 1', 5, 4],
   typical: ['', 6, 10],

@@ -95,7 +95,8 @@ export async function createSecurity({ root, folder }: Places): Promise<Security
   writeFileSync(config, clientLines.join('\n'))
   const brokerLines = [
     'sasl.enabled.mechanisms=PLAIN',
-    `listener.name.sasl_ssl.plain.sasl.jaas.config=${login} user_bench="${token}";`,
+    `listener.name.sasl_ssl.plain.sasl.jaas.config=${login} ` +
+      `username="bench" password="${token}" user_bench="${token}";`,
     'group.initial.rebalance.delay.ms=0',
     'ssl.keystore.type=PEM',
     `ssl.keystore.location=${keyStore}`,

@@ -407,7 +407,11 @@ public class KafkaDriver {
     }
 
     long brokerCpuMs() {
-      return ProcessHandle.of(Long.parseLong(given.get("brokerPid"))).orElseThrow().info().totalCpuDuration().orElseThrow().toMillis();
+      long sum = 0;
+      for (String pid : given.get("brokerPids").split(",")) {
+        sum += ProcessHandle.of(Long.parseLong(pid)).orElseThrow().info().totalCpuDuration().orElseThrow().toMillis();
+      }
+      return sum;
     }
   }
 

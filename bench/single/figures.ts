@@ -11,6 +11,7 @@ const titles: Readonly<Record<string, Figure>> = {
   recordsPerSecond: { title: 'records/s', isHigherBetter: true },
   mebibytesPerSecond: { ...detail('MiB/s'), isHigherBetter: true },
   brokerSecondsPerMillion: { title: 'server CPU, µs a record' },
+  cores: { title: 'CPU of the servers, cores' },
   clientSecondsPerMillion: detail('client CPU, µs a record'),
   mainSecondsPerMillion: { title: 'main, µs a record' },
   shardSecondsPerMillion: { title: 'the shard, µs a record' },

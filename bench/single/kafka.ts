@@ -130,16 +130,9 @@ export class Kafka {
     })
   }
 
-  /**
-   * The first warm-up, with the producer's default batches: a JVM compiles a method after a number of calls. Each of
-   * a cluster's `nodes` leads a partition, so that all of them compile a leader's code.
-   */
-  warm(nodes: readonly ServerProcess[] = []): Promise<void> {
-    const copies = Math.max(1, nodes.length)
-    const pids = [...this.pids, ...nodes.map(({ pid }) => pid)]
-    return this.inWarmUpTopic({ partitions: copies, copies }, (topic) =>
-      warmJvms(pids, this.warmLimitSeconds, this.warmUpLoad(topic)),
-    )
+  /** The first warm-up, with the producer's default batches: a JVM compiles a method after a number of calls. */
+  warm(): Promise<void> {
+    return this.inWarmUpTopic({}, (topic) => warmJvms(this.pids, this.warmLimitSeconds, this.warmUpLoad(topic)))
   }
 
   /** Comes before `warm`: the first synced append makes the broker discard code that it has compiled. */

@@ -96,8 +96,8 @@ export async function runTool(
 }
 
 /** User and system time of a process so far. */
-export function cpuSecondsOf(pid: number): number {
-  return (cpuMsOf(pid) ?? Number.NaN) / 1000
+export function cpuSecondsOf(...pids: readonly number[]): number {
+  return pids.reduce((sum, pid) => sum + (cpuMsOf(pid) ?? Number.NaN), 0) / 1000
 }
 
 export function forgetLargest(pid: number): void {

@@ -20,6 +20,10 @@ export const warmLimitOption = {
 /** How long every subject gets a row's own load before the first round. Our broker compiles for about 15 s. */
 export const rowWarmUpSeconds = (warmLimitSeconds: number): number => warmLimitSeconds / 4
 
+/** Four JVMs on a few cores need minutes. They stop as soon as they are warm, and a short check stays short. */
+export const clusterWarmLimit = (warmLimitSeconds: number): number =>
+  warmLimitSeconds < warmLimitOption.default ? warmLimitSeconds : 30 * warmLimitSeconds
+
 export const maxCompilingPercent = 10
 const maxGain = 1.1
 

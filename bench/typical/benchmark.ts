@@ -2,40 +2,23 @@
  * `npm run bench -- typical`: a load that looks like production, with our client and with Java's, beside Kafka.
  * Runs on: main. Touches: the brokers, their clients' processes, openssl.
  */
-import { writeFileSync } from 'node:fs'
-import { join } from 'node:path'
-import { ClientProcess } from '../client/client-process.js'
-import type { TypicalAnswer, TypicalLoad } from '../client/typical.js'
-import { startWithKafkaPort } from '../kafka/both-brokers.js'
 import {
   type Aim,
   defineBenchmark,
   definePart,
   type Figures,
-  type Places,
+  type Part,
   type Row,
   type Turn,
 } from '../runner/benchmark.js'
-import { againstOption, checkoutOf, isOurs, originalOf } from '../runner/checkouts.js'
+import { againstOption } from '../runner/checkouts.js'
 import { count } from '../runner/options.js'
-import { createSecurity, startSecureKafka } from '../secure/stage.js'
 import { titled } from '../single/figures.js'
-import { Kafka, kafkaNames } from '../single/kafka.js'
-import { forgetLargest } from '../support/processes.js'
-import type { ServerProcess } from '../support/server-process.js'
-import { compilerMeter, rowWarmUpSeconds, warmJvms, warmLimitOption } from '../support/warm-jvms.js'
-import { createOrders } from './orders.js'
-
-interface Subject {
-  readonly server: ServerProcess
-  drive(load: TypicalLoad): Promise<TypicalAnswer & { readonly compilingPercent?: number }>
-}
-type Stage = ReadonlyMap<string, Subject>
+import { kafkaNames } from '../single/kafka.js'
+import { rowWarmUpSeconds, warmLimitOption } from '../support/warm-jvms.js'
+import { measureRun, type Stage, startStage } from './stage.js'
 
 const names = { streambus: 'StreamBus', 'streambus-java': "StreamBus, Java's client", kafka: kafkaNames.kafka }
-/** The linger is Java's default. Eight buffers of the default 32 MiB would hold a whole run, so they share it. */
-const shape = { partitions: 24, producers: 8, members: 2, lingerMs: 5, bufferBytes: 4 << 20 }
-
 const overKafka = (aim: Aim): Aim[] =>
   ['streambus', 'streambus-java'].map((subject) => ({ ...aim, subject, over: { subject: 'kafka' } }))
 
@@ -84,11 +67,19 @@ export const benchmark = defineBenchmark({
         measure: (stage, turn) => measure(stage, turn, rate || halfRate(turn)),
       },
     ]
-    const stop = async (stage: Stage): Promise<void> => stage.get('kafka')?.server.stop('SIGKILL')
-    return {
-      subjects: names,
-      parts: [definePart({ rows, start: (places, ids) => startStage(places, ids, warmLimitSeconds), stop })],
+    const withCopies: Row<Stage> = {
+      ...rows[0]!,
+      id: 'typical-3',
+      title: 'three copies, flat out',
+      aims: overKafka({ figure: 'recordsPerSecond', atLeast: 1.5 }),
     }
+    const partOf = (copies: 1 | 3, ownRows: readonly Row<Stage>[]): Part<Stage> =>
+      definePart({
+        rows: ownRows,
+        start: (places, ids) => startStage(places, ids, copies, warmLimitSeconds),
+        stop: (stage) => Promise.all(stage.get('kafka')?.servers.map((server) => server.stop('SIGKILL')) ?? []),
+      })
+    return { subjects: names, parts: [partOf(1, rows), partOf(3, [withCopies])] }
   },
 })
 
@@ -99,70 +90,4 @@ export function halfRate({ round, samples }: Turn): number {
   const rates = (kafka === undefined ? runs : [kafka]).flatMap(({ figures }) => figures?.['recordsPerSecond'] ?? [])
   if (rates.length === 0) throw new Error(`typical has no rate to halve in round ${round}; use --rate`)
   return Math.ceil(Math.min(...rates) / 2)
-}
-
-async function measureRun(subject: Subject, rate: number, seconds: number, clients = shape): Promise<Figures> {
-  const { server } = subject
-  forgetLargest(server.pid)
-  const times = { seconds, warmUpSeconds: Math.min(0.5, seconds) }
-  const answer = await subject.drive({
-    ...clients,
-    ...times,
-    topic: `orders-${Date.now()}`,
-    rate,
-    brokerPid: server.pid,
-  })
-  const { counted, latency, compilingPercent = Number.NaN } = answer
-  return {
-    recordsPerSecond: counted / answer.seconds,
-    brokerSecondsPerMillion: (answer.brokerSeconds / counted) * 1e6,
-    largestResidentMiB: server.largestResidentMiB(),
-    compilingPercent,
-    ...(rate > 0 && { wantedRate: rate, p50Ms: latency!.p50Ms, p99Ms: latency!.p99Ms }),
-  }
-}
-
-/** Each subject has its own broker. One JVM is the client of all that need Java's. */
-async function startStage(places: Places, ids: readonly string[], warmLimitSeconds: number): Promise<Stage> {
-  const security = await createSecurity(places)
-  const { config, environment, probe } = security
-  const orders = join(places.folder, 'orders.txt')
-  const lines = createOrders().map((order) => order.join('\t'))
-  writeFileSync(orders, lines.join('\n'))
-  const withJava = (java: Kafka, server: ServerProcess, broker: string): Subject => ({
-    server,
-    async drive(load) {
-      if (!java.isUp) await java.startCold()
-      const percentSince = compilerMeter(java.pids)
-      const answer = (await java.command('typical', { ...load, broker, config, orders })) as TypicalAnswer
-      return { ...answer, compilingPercent: percentSince() }
-    },
-  })
-  const stage = new Map<string, Subject>()
-  let java = ids.includes('kafka') ? await startSecureKafka(places, security) : undefined
-  if (java !== undefined) stage.set('kafka', withJava(java, java.server!, java.options.producer!.bootstrap))
-  for (const id of ids.filter(isOurs)) {
-    const { server, broker } = await startWithKafkaPort(checkoutOf(id), places.folder, environment, probe)
-    if (originalOf(id) === 'streambus-java') {
-      java ??= new Kafka({ ...places, address: broker, config })
-      stage.set(id, withJava(java, server, broker))
-    } else {
-      const [client, target] = [new ClientProcess(checkoutOf(id)), security.targetOf(server)]
-      stage.set(id, { server, drive: (load) => client.run('typical', { ...load, target }) })
-    }
-  }
-  const driven = [...stage].flatMap(([id, subject]) => (originalOf(id) === 'streambus' ? [] : subject))
-  if (java !== undefined) await warmJava(java, driven, warmLimitSeconds)
-  return stage
-}
-
-/** The threads of the whole load starve the compilers of a small machine, so one producer and one member go first. */
-async function warmJava(java: Kafka, subjects: readonly Subject[], limitSeconds: number): Promise<void> {
-  if (!java.isUp) await java.startCold()
-  const few = { ...shape, producers: 1, members: 1 }
-  await warmJvms(java.pids, limitSeconds * subjects.length, async () => {
-    let sum = 0
-    for (const subject of subjects) sum += (await measureRun(subject, 0, limitSeconds / 12, few))['recordsPerSecond']!
-    return sum / subjects.length
-  })
 }
