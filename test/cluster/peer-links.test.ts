@@ -23,7 +23,7 @@ import { silentLog } from '#src/broker/process/log-sink.js'
 import { workersIn } from '#src/broker/test-hooks.js'
 import { findWorkers } from '#src/broker/worker-files.js'
 import { PeerProxy } from '#src/broker/cluster/peer-proxy.js'
-import { Kind, wireBytesOf } from '#workers/peer/wire.js'
+import { Kind, wireBytesOf } from '#workers/shared/peer-wire/wire.js'
 import { selfSigned } from '../support/certificates.js'
 import { until } from '../support/cluster-fixture.js'
 

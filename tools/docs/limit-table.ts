@@ -1236,6 +1236,12 @@ test: 'unit/http/http-api.test.ts > frees the seat',
       test: 'unit/peer/connection.test.ts > stops reading while the other end takes nothing',
     },
     {
+      what: 'Links from one shard to one other broker',
+      limit: `${peerLimits.linksPerBroker}, each with ${bytes(peerLimits.queueBytes)} that wait`,
+      effect: "Further shards use the brokers' shared connection. Further messages are dropped, and sent again later.",
+      test: 'unit/peer/shard-links.test.ts > are limited in number, and in the bytes that wait',
+    },
+    {
       what: 'A frame from another broker',
       limit: `${bytes(peerLimits.frameBytes)}; ${bytes(peerLimits.handshakeFrameBytes)} before it is admitted`,
       effect: 'The broker closes the connection.',

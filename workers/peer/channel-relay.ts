@@ -14,7 +14,7 @@ import { visibleInLine } from '#core/base/text/safe-text.js'
 import type { Connection } from './connection.js'
 import type { Peer } from './peer.js'
 import type { Warnings } from './warnings.js'
-import { jsonBytes, Kind, noBytes, objectIn } from './wire.js'
+import { jsonBytes, Kind, noBytes, objectIn } from '../shared/peer-wire/wire.js'
 
 export type SendToMain = (message: FromPeerWorker, transfer?: ArrayBuffer[]) => void
 

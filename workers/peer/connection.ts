@@ -1,12 +1,11 @@
 /**
- * One socket between two brokers. Frames accumulate in one buffer while the socket writes the other.
+ * One socket between two brokers.
  * Runs on: peer worker. Touches: its socket.
  */
 import type { OnReadOpts, Socket } from 'node:net'
-import { copyBytes } from '#core/base/bytes/copy-bytes.js'
 import { peerLimits } from '#core/base/config/peer-limits.js'
-import { FrameReader } from './frame-reader.js'
-import { noBytes, wireBytesOf, wireHeadBytes } from './wire.js'
+import { FrameReader } from '../shared/peer-wire/frame-reader.js'
+import { FrameQueue } from '../shared/peer-wire/frame-queue.js'
 
 /** How long the final frames may take to be sent. */
 const lingerMs = 500
@@ -53,9 +52,7 @@ export class Connection {
     this.receivedFrames++
     if (!this.isClosed) this.onFrame(kind, body)
   })
-  private filling: Buffer = noBytes
-  private writing: Buffer = noBytes
-  private filledBytes = 0
+  private readonly queue = new FrameQueue()
   /** Whether a write is scheduled or in flight. */
   private isBusy = false
 
@@ -103,29 +100,19 @@ export class Connection {
 
   /** Copies the body. All frames of one turn are sent in one write. Returns false if the frame was dropped. */
   send(kind: number, body: Uint8Array): boolean {
-    const at = this.filledBytes
-    const end = at + wireBytesOf(body.length)
-    if (this.isClosed || body.length > peerLimits.frameBytes || at >= this.queueBytes) return false
-    if (end > this.filling.length) this.grow(end)
-    const { filling } = this
-    // Zero the padding first. The body then overwrites most of these bytes.
-    filling.writeDoubleLE(0, end - 8)
-    filling.writeUInt32LE(body.length, at)
-    filling.writeUInt32LE(kind, at + 4)
-    copyBytes(body, filling, at + wireHeadBytes)
+    if (this.isClosed || body.length > peerLimits.frameBytes || this.queue.sizeBytes >= this.queueBytes) return false
+    this.queue.add(kind, [body])
     this.sentFrames++
-    this.queued(end)
+    this.queued()
     return true
   }
 
   /** Queues a copy of bytes that another connection has read. Returns the number of queued bytes. */
   sendBytes(bytes: Uint8Array): number {
     if (this.isClosed) return 0
-    const end = this.filledBytes + bytes.length
-    if (end > this.filling.length) this.grow(end)
-    this.filling.set(bytes, this.filledBytes)
-    this.queued(end)
-    return end
+    this.queue.addBytes(bytes)
+    this.queued()
+    return this.queue.sizeBytes
   }
 
   close(code: string): void {
@@ -137,7 +124,7 @@ export class Connection {
   /** Sends what is queued, then closes. */
   finish(code: string): void {
     if (this.isClosed) return
-    this.socket.end(this.filling.subarray(0, this.filledBytes), () => this.socket.destroy())
+    this.socket.end(this.queue.take(), () => this.socket.destroy())
     setTimeout(() => this.socket.destroy(), lingerMs).unref()
     this.reportClosed(code)
   }
@@ -147,8 +134,7 @@ export class Connection {
     for (const listener of this.closeListeners) listener(code)
   }
 
-  private queued(end: number): void {
-    this.filledBytes = end
+  private queued(): void {
     if (!this.isBusy) process.nextTick(this.write)
     this.isBusy = true
   }
@@ -165,23 +151,11 @@ export class Connection {
     return true
   }
 
-  private grow(neededBytes: number): void {
-    const larger = Buffer.allocUnsafeSlow(
-      Math.max(neededBytes + (neededBytes >> 3), Math.min(2 * neededBytes, peerLimits.queueBytes)),
-    )
-    this.filling.copy(larger, 0, 0, this.filledBytes)
-    this.filling = larger
-  }
-
   private readonly write = (): void => {
-    if (this.writing.length > peerLimits.queueBytes / 2) this.writing = noBytes
-    const { filling, filledBytes } = this
-    this.isBusy = filledBytes > 0 && !this.isClosed
+    const bytes = this.queue.take()
+    this.isBusy = bytes.length > 0 && !this.isClosed
     if (!this.isBusy) return
-    this.filling = this.writing
-    this.writing = filling
-    this.filledBytes = 0
-    this.socket.write(filling.subarray(0, filledBytes), this.write)
+    this.socket.write(bytes, this.write)
     this.onDrain?.()
   }
 }

@@ -9,7 +9,7 @@ import type { Connection } from './connection.js'
 import type { Introduction } from './handshake.js'
 import { NameLookup } from './name-lookup.js'
 import type { Endpoint } from './sockets.js'
-import { Lane, lanes } from './wire.js'
+import { Lane, lanes } from '../shared/peer-wire/wire.js'
 
 export interface DiallerHost {
   /**

@@ -16,7 +16,7 @@ import { wrongSecretWords } from '#core/base/errors/released-words.js'
 import type { PeerIdentity, Refusal, RefusalCause } from '#core/threads/mailbox/peer-messages.js'
 import type { Connection, Prover } from './connection.js'
 import { isRefusal } from './refusal-frames.js'
-import { jsonBytes, Kind, lanes, noBytes, objectIn, peerProtocol, relayLane } from './wire.js'
+import { jsonBytes, Kind, lanes, noBytes, objectIn, peerProtocol, relayLane } from '../shared/peer-wire/wire.js'
 
 export interface Introduction extends PeerIdentity {
   /** A new random id for each start of a broker. */

@@ -3,7 +3,7 @@
  * Runs on: peer worker. Touches: nothing.
  */
 import { isCount, isFlag, listOf, maybe, objectOf } from '#core/base/text/json-shape.js'
-import { objectIn } from './wire.js'
+import { objectIn } from '../shared/peer-wire/wire.js'
 
 export interface Heartbeat {
   /** Whether the sender considers the route sound. */

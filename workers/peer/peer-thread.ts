@@ -1,5 +1,5 @@
 /**
- * The peer worker: owns every socket between brokers, and hands each frame to the thread that it is for.
+ * The peer worker: owns the sockets between brokers, and hands each frame to the thread that it is for.
  * Runs on: peer worker. Touches: sockets, the shards' peer rings, the ports of main and the metadata worker.
  */
 import type { MessagePort } from 'node:worker_threads'
@@ -19,6 +19,7 @@ import type { Connection } from './connection.js'
 import { Dialler, type DiallerHost } from './dialler.js'
 import { FaultyLinks } from './faulty-links.js'
 import { Handshake, type Introduction, introductionIn } from './handshake.js'
+import { LinkOffers } from './link-offers.js'
 import { Peer, type PeerHost } from './peer.js'
 import { isRefusal } from './refusal-frames.js'
 import { tickMs } from './route.js'
@@ -27,7 +28,7 @@ import { ShardRelay } from './shard-relay.js'
 import { SilenceNotices } from './silence-notices.js'
 import { type Endpoint, Sockets } from './sockets.js'
 import { Relays } from './relays.js'
-import { jsonBytes, Kind, Lane, objectIn, relayLane } from './wire.js'
+import { jsonBytes, Kind, Lane, objectIn, relayLane } from '../shared/peer-wire/wire.js'
 
 /** Larger metadata messages are snapshots, and heartbeats must not queue behind them. */
 const bulkyBytes = 256 * 1024
@@ -51,7 +52,8 @@ export class PeerThread implements DiallerHost, PeerHost {
   private readonly sources: ReplySource[] = []
   private readonly pump: ReplyPump
   private readonly ticker: NodeJS.Timeout
-  private shardRelays: readonly ShardRelay[] = []
+  private readonly shardRelays: ShardRelay[] = []
+  private readonly links: LinkOffers | undefined
   private isStopped = false
 
   constructor(settings: PeerSettings, metadataPort: MessagePort, say: SendToMain) {
@@ -65,6 +67,7 @@ export class PeerThread implements DiallerHost, PeerHost {
     const { peers, sockets, admission, channels, faults } = this
     this.relays = new Relays({ peers, sockets, admission, channels, faults, open: this.open.bind(this) })
     this.notices = new SilenceNotices(peers, metadataPort, () => this.shardRelays)
+    if (settings.shardLinks) this.links = new LinkOffers({ settings, peers, sockets, faults, relays: this.shardRelays })
     this.pump = new ReplyPump(eventLoop, settings.doorbell, this.sources, {
       onTurn: () => undefined,
       afterDrain: () => undefined,
@@ -75,6 +78,8 @@ export class PeerThread implements DiallerHost, PeerHost {
       for (const peer of peers.values()) peer.tick()
       this.relays.tick(this.nowMs)
       this.notices.tick()
+      this.links?.tick(this.nowMs)
+      for (const relay of this.shardRelays) relay.forgetCounts()
     }, tickMs)
     metadataPort.on('message', ({ brokerId, bytes }: Required<MetadataPacket>) => {
       this.peers.get(brokerId)?.send(bytes.length > bulkyBytes ? Lane.bulk : Lane.control, Kind.metadata, bytes)
@@ -121,7 +126,8 @@ export class PeerThread implements DiallerHost, PeerHost {
       case 'shards':
         return this.attachShards(message.rings)
       case 'disturb':
-        return this.faults.replace(message.disturbances)
+        this.faults.replace(message.disturbances)
+        return this.links?.review()
       case 'stop':
         return this.stop()
     }
@@ -157,6 +163,7 @@ export class PeerThread implements DiallerHost, PeerHost {
   }
 
   linkChanged(link: PeerLink): void {
+    this.links?.review()
     this.say({ kind: 'link', link })
   }
 
@@ -182,6 +189,8 @@ export class PeerThread implements DiallerHost, PeerHost {
       peer.close('REFUSAL')
     } else if (kind === Kind.proofs) {
       this.rotation.takeProofs(peer, connection, body)
+    } else if (kind === Kind.linkOffer) {
+      this.links?.take(peer, connection, body)
     } else if (kind === Kind.stalled) {
       this.notices.stalled(brokerId)
     } else if (kind === Kind.ended) {
@@ -262,7 +271,7 @@ export class PeerThread implements DiallerHost, PeerHost {
   }
 
   private attachShards(rings: readonly PeerRings[]): void {
-    this.shardRelays = rings.map((ofShard) => new ShardRelay(ofShard, this.peers))
+    this.shardRelays.push(...rings.map((ofShard) => new ShardRelay(ofShard, this.peers)))
     this.sources.push(...this.shardRelays)
     this.pump.kick()
   }

@@ -6,7 +6,7 @@ import { isBan, isWrongSecret } from '#core/base/errors/released-words.js'
 import { visibleInLine } from '#core/base/text/safe-text.js'
 import type { Refusal, RefusalCause } from '#core/threads/mailbox/peer-messages.js'
 import type { Connection } from './connection.js'
-import { Kind } from './wire.js'
+import { Kind } from '../shared/peer-wire/wire.js'
 
 const longestTextBytes = 2000
 /** A cause's index goes over the wire, so only append. */

@@ -17,7 +17,7 @@ import { Handshake, type Introduction } from './handshake.js'
 import type { Peer } from './peer.js'
 import type { Sockets } from './sockets.js'
 import { canRelayTo, type SpliceHost, Splices } from './splices.js'
-import { jsonBytes, Kind, Lane, lanes, objectIn, relayLane } from './wire.js'
+import { jsonBytes, Kind, Lane, lanes, objectIn, relayLane } from '../shared/peer-wire/wire.js'
 
 export interface RelayParts {
   readonly peers: ReadonlyMap<number, Peer>

@@ -10,7 +10,7 @@ import { downAfterMs, type Health, heartbeatMs, RouteHealth, suspectAfterMs } fr
 import type { Connection } from './connection.js'
 import type { FaultyLink } from './faulty-links.js'
 import { type Heartbeat, heartbeatIn } from './heartbeat.js'
-import { jsonBytes, Kind, Lane, lanes, noBytes } from './wire.js'
+import { jsonBytes, Kind, Lane, lanes, noBytes } from '../shared/peer-wire/wire.js'
 
 export interface RouteHost {
   /** Advances by `tickMs` with each tick. */

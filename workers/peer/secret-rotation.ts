@@ -11,7 +11,7 @@ import type { Connection } from './connection.js'
 import { macBytes } from './handshake.js'
 import type { Admission } from './peer-acceptance.js'
 import type { Peer } from './peer.js'
-import { Kind } from './wire.js'
+import { Kind } from '../shared/peer-wire/wire.js'
 
 export class SecretRotation {
   private readonly admission: Admission

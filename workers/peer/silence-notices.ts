@@ -8,7 +8,7 @@ import type { MetadataPacket } from '#core/threads/mailbox/peer-messages.js'
 import type { Peer } from './peer.js'
 import { tickMs } from './route.js'
 import type { ShardRelay } from './shard-relay.js'
-import { Kind, Lane, noBytes } from './wire.js'
+import { Kind, Lane, noBytes } from '../shared/peer-wire/wire.js'
 
 /** A running broker sends a frame with each tick. */
 const lateMs = 1.5 * tickMs

@@ -8,6 +8,7 @@ import { peerLimits } from '#core/base/config/peer-limits.js'
 import { isLoopbackAddress, networkOf } from '#core/frontend/auth/addresses.js'
 import type { PeerSettings, PeerTls } from '#core/threads/mailbox/peer-messages.js'
 import { Connection } from './connection.js'
+import { LinkArrivals } from './link-arrivals.js'
 
 export interface Endpoint {
   /** HOST:PORT, for the log. */
@@ -20,6 +21,8 @@ export interface Endpoint {
 const minConnectMs = 1000
 
 export class Sockets {
+  readonly arrivals = new LinkArrivals()
+  tls: PeerTls | undefined
   private readonly settings: PeerSettings
   private readonly server = createServer({ noDelay: true })
   /** Oldest first, each with its network. */
@@ -33,12 +36,13 @@ export class Sockets {
 
   replaceTls({ certificate, key }: PeerTls): void {
     this.secureContext = createSecureContext({ cert: certificate, key, ca: certificate, minVersion: 'TLSv1.3' })
+    this.tls = { certificate, key }
   }
 
   /** Resolves with the port. */
   listen(onConnection: (connection: Connection) => void): Promise<number> {
     const { server, settings } = this
-    server.on('connection', (socket) => onConnection(this.accept(socket)))
+    server.on('connection', (socket) => this.arrivals.sort(socket, () => onConnection(this.accept(socket))))
     return new Promise((resolve, reject) => {
       server.on('error', reject)
       server.listen(settings.port, settings.host, () => resolve((server.address() as AddressInfo).port))
@@ -73,6 +77,7 @@ export class Sockets {
 
   close(): void {
     this.server.close()
+    this.arrivals.close()
     for (const connection of this.pendingConnections.keys()) connection.close('STOPPED')
   }
 

@@ -6,7 +6,7 @@ import { peerLimits } from '#core/base/config/peer-limits.js'
 import type { Connection } from './connection.js'
 import type { FaultyLinks } from './faulty-links.js'
 import type { Peer } from './peer.js'
-import { Kind, noBytes } from './wire.js'
+import { Kind, noBytes } from '../shared/peer-wire/wire.js'
 
 export interface SpliceHost {
   readonly faults: FaultyLinks

@@ -25,14 +25,16 @@ const port = threadPortOf<ToShard, FromShard>(parentPort)
 async function run(thread: ShardThread): Promise<void> {
   const collections = new GcPauseMonitor((pauseMs) => thread.collected(pauseMs))
   const { config } = settings
-  const loaded = hasShardSockets(config) ? await import('./sockets/socket-loop.js') : undefined
+  const mayHaveSockets = hasShardSockets(config) || thread.links !== undefined
+  const loaded = mayHaveSockets ? await import('./sockets/socket-loop.js') : undefined
   const sockets = loaded && new loaded.SocketLoop(thread, port.say, config.tlsCertificateFile !== '')
   for (;;) {
     if (thread.hasSockets && (await sockets!.run())) return
     const sleepMs = thread.step()
     if (sleepMs === ended) return
     const startedMs = performance.now()
-    if (sleepMs > 0) {
+    // The step may have opened a link.
+    if (sleepMs > 0 && !thread.hasSockets) {
       thread.doorbell.sleep(sleepMs)
       thread.slept(performance.now() - startedMs)
     }
@@ -48,7 +50,7 @@ try {
   setNativeCopy(Buffer.prototype)
   const { peerRings } = settings
   const logError = (message: string): void => port.say({ kind: 'log', level: 'error', message })
-  const replication = peerRings && (await import('./sets/peer-port.js')).replicationOver(peerRings, logError)
+  const replication = peerRings && (await import('./sets/peer-port.js')).replicationOver(peerRings, settings, logError)
   const tuning = { pin: pinThread, adviseHugePages, trimMemory }
   await run(new ShardThread(settings, await loadDisk(settings), port, tuning, replication))
   port.say({ kind: 'stopped' })

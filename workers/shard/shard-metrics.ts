@@ -17,6 +17,8 @@ export interface ShardGauges {
   readonly freeDiskBytes: number
   readonly diskReserveBytes: number
   readonly partitionCount: number
+  readonly linkCount: number
+  readonly linkFailureCount: number
 }
 
 const gaugeIntervalMs = 100
@@ -69,6 +71,8 @@ export class ShardMetrics {
       free: index('streambus_disk_free_bytes'),
       reserve: index('streambus_disk_reserve_bytes'),
       partitions: index('streambus_partitions'),
+      links: index('streambus_shard_links'),
+      linkFailures: index('streambus_shard_link_failures_total'),
       busy: index('streambus_shard_busy_ratio'),
       gc: index('streambus_gc_pause_seconds'),
       allocated: index('streambus_heap_allocated_bytes_total'),
@@ -241,6 +245,8 @@ export class ShardMetrics {
     this.writer.set(this.at['free']!, Number.isFinite(gauges.freeDiskBytes) ? gauges.freeDiskBytes : 0)
     this.writer.set(this.at['reserve']!, gauges.diskReserveBytes)
     this.writer.set(this.at['partitions']!, gauges.partitionCount)
+    this.writer.set(this.at['links']!, gauges.linkCount)
+    this.writer.set(this.at['linkFailures']!, gauges.linkFailureCount)
     this.noteBusy()
     this.writer.publish(nowMs)
   }

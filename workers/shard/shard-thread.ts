@@ -22,6 +22,7 @@ import { PeriodicTasks, type ThreadTuning } from './periodic-tasks.js'
 import { openShard, type OpenedShard } from './open-shard.js'
 import { ReplyPort } from './reply-port.js'
 import type { Replication } from './sets/set-context.js'
+import type { ShardLinks } from './sets/shard-links.js'
 import type { ShardSockets, SocketRings } from './sockets/shard-sockets.js'
 
 const controlIntervalMs = 5
@@ -50,6 +51,7 @@ export class ShardThread {
   /** Set by a caller that runs the event loop while `hasSockets`. */
   openSockets: ((rings: SocketRings) => ShardSockets) | undefined
   sockets: ShardSockets | undefined
+  readonly links: ShardLinks | undefined
   readonly settings: ShardSettings
   private readonly disk: Disk
   private readonly port: ThreadPort<ToShard, FromShard>
@@ -70,6 +72,7 @@ export class ShardThread {
     replication?: Replication,
   ) {
     this.replication = replication
+    this.links = replication?.network.links
     this.settings = settings
     this.disk = disk
     this.port = port
@@ -87,7 +90,7 @@ export class ShardThread {
   }
 
   get hasSockets(): boolean {
-    return this.sockets?.isEmpty === false
+    return this.sockets?.isEmpty === false || this.links?.isEmpty === false
   }
 
   /** Set if the step has paused before the sync of this segment. The next step finishes the turn. */

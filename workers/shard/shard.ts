@@ -209,6 +209,8 @@ export class Shard implements PartitionHost {
       freeDiskBytes: reserve.freeBytes,
       diskReserveBytes: reserve.bytes,
       partitionCount: this.partitions.size + this.unopened.size,
+      linkCount: this.sets?.network.links?.openCount ?? 0,
+      linkFailureCount: this.sets?.network.links?.failureCount ?? 0,
     }
   }
 

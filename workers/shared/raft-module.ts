@@ -28,9 +28,6 @@ export function loadRaftModule(base = import.meta.url): WebAssembly.Module {
     guardZlib()
     return load('node:zlib') as typeof Zlib
   }
-  // Re-optimising code that runs a few hundred times a second costs 6 MB and gains nothing (measured).
-  setFlagsFromString('--no-wasm-tier-up')
-  setFlagsFromString('--no-wasm-dynamic-tiering')
   // Validating each function on its first call halves the load time (measured: from 16 to 8 ms).
   setFlagsFromString('--wasm-lazy-validation')
   const bytes = readFileSync(url)

@@ -81,6 +81,8 @@ export const brokerConfigTable = {
     + 'their disks or networks pause for longer.'),
   replaceAfterMs: integerRow(600_000, 1000, 365 * dayMs, 'ms',
     'When a broker has been down for this long, other brokers take over its copies.', whileRunning),
+  shardLinks: booleanRow(true,
+    'Let busy shards replicate over connections of their own to `peerPort`, which lowers latency.'),
   catchUpBytesPerSecond: integerRow(128 * MiB, MiB, anyBytes, 'bytes',
     'How fast this broker fetches records that it lacks. Keep it well above what producers write.', whileRunning),
   chaos: booleanRow(false,

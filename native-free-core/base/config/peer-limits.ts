@@ -41,5 +41,12 @@ export const peerLimits = {
   allAccountsBytes: 64 * MiB,
   /** Senders of another broker that this one tells apart, not counting those whose requests wait. */
   forwardedSenders: 20_000,
+  /** How long a leader may hold entries back from a follower that the majority doesn't need. */
+  followerLagMs: 10,
+  /** The links of one shard to the shards of one other broker. */
+  linksPerBroker: 16,
+  /** A link closes after this long without a byte from the other shard, or without a message either way. */
+  linkSilenceMs: 400,
+  linkIdleMs: 10_000,
   answerMs: 30_000,
 } as const

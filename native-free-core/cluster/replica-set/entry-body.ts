@@ -21,6 +21,8 @@ import { encodeMembership, type MemberChange, readMembership } from './membershi
 const ChangeType = { append: 1, logStart: 2, placement: 3, members: 4 } as const
 /** One byte of a reference represents this many bytes of its body in raft's size limits. */
 export const referenceScale = 1024
+/** The length and the CRC. */
+export const referenceBytes = 8
 export const changeHeaderBytes = 9
 export const emptyBody: Uint8Array = new Uint8Array(0)
 
@@ -114,7 +116,7 @@ export function partitionsOf(body: Uint8Array): number[] {
 
 export function referenceTo(body: Uint8Array): Uint8Array {
   if (body.length === 0) return emptyBody
-  const reference = new Uint8Array(8 + Math.floor(body.length / referenceScale))
+  const reference = new Uint8Array(referenceBytes + Math.floor(body.length / referenceScale))
   const crc = crc32cOf(body)
   for (let at = 0; at < 4; at++) {
     reference[at] = body.length >>> (24 - 8 * at)
@@ -127,7 +129,7 @@ export function referenceTo(body: Uint8Array): Uint8Array {
 export function isBodyOf(reference: Uint8Array, body: Uint8Array): boolean {
   const expected = referenceTo(body)
   if (reference.length !== expected.length) return false
-  for (let at = 0; at < 8; at++) if (reference[at] !== expected[at]) return false
+  for (let at = 0; at < referenceBytes; at++) if (reference[at] !== expected[at]) return false
   try {
     let hasWholeBatches = true
     const append = (_id: number, { length }: Uint8Array): void => void (hasWholeBatches &&= length >= batchHeaderBytes)

@@ -14,16 +14,21 @@ export interface SetLimits {
   /** A single larger batch may exceed this limit and the next one, but only on its own. */
   readonly bodyBytes: number
   readonly unagreedBytes: number
+  /** How long a leader may hold entries back from a follower that the majority doesn't need. */
+  readonly lagMs: number
 }
 
 interface Proposal {
   readonly index: number
+  readonly proposedMs: number
   readonly costBytes: number
   readonly completions: Completions
 }
 
 /** At the limit, writers wait only if the set has agreed on something within this time. */
 const patienceMs = 500
+/** A larger entry costs more for its bytes than for its round. */
+const smallEntryBytes = 64 * 1024
 
 export class Leadership {
   readonly term: number
@@ -34,6 +39,10 @@ export class Leadership {
   private readonly proposals: Proposal[] = []
   private unagreedBytes = 0
   private progressMs = 0
+  /** A moving average of the time from a proposal to its agreement. */
+  private roundMs = 0
+  /** A change waits because it doesn't fit into the next entry. */
+  private isInTheWay = false
 
   constructor(term: number, limits: SetLimits) {
     this.term = term
@@ -49,7 +58,9 @@ export class Leadership {
     if (unagreedBytes > 0 && unagreedBytes + countedBytes > limits.unagreedBytes) {
       return nowMs - this.progressMs < patienceMs ? 'soon' : 'stalled'
     }
-    return body.sizeBytes > 0 && bodyBytes > limits.bodyBytes ? 'soon' : 'now'
+    if (body.sizeBytes === 0 || bodyBytes <= limits.bodyBytes) return 'now'
+    this.isInTheWay = true
+    return 'soon'
   }
 
   /** Registers a request that waits for the next entry, and so for all entries before it. */
@@ -62,14 +73,37 @@ export class Leadership {
     return this.body.sizeBytes > 0 || this.completions !== undefined
   }
 
+  /**
+   * Until then, a small entry collects more changes unless a follower answers. That saves rounds while they are short.
+   * On a slow network or an overloaded machine it would only add to the wait.
+   */
+  get collectsUntilMs(): number {
+    const last = this.proposals.at(-1)
+    const { shortRoundMs } = this
+    const isFull = this.isInTheWay || this.body.sizeBytes >= smallEntryBytes
+    if (last === undefined || isFull || this.roundMs > shortRoundMs) return 0
+    return last.proposedMs + shortRoundMs
+  }
+
+  private get shortRoundMs(): number {
+    return this.limits.lagMs / 5
+  }
+
+  /** When the oldest unagreed entry will have taken clearly longer than usual. */
+  get overdueMs(): number {
+    if (this.proposals.length === 0) return Number.POSITIVE_INFINITY
+    return this.proposals[0]!.proposedMs + 1.5 * this.roundMs + this.shortRoundMs
+  }
+
   /** Closes the next entry, which gets this index, and returns its body. */
   propose(index: number, nowMs: number): Uint8Array {
     if (this.proposals.length === 0) this.progressMs = nowMs
     const body = this.body.take()
     // Even an empty entry may take a commit of its own.
     const costBytes = Math.max(body.length, commitAlignment)
-    this.proposals.push({ index, costBytes, completions: this.completions ?? new Completions() })
+    this.proposals.push({ index, proposedMs: nowMs, costBytes, completions: this.completions ?? new Completions() })
     this.completions = undefined
+    this.isInTheWay = false
     this.unagreedBytes += costBytes
     return body
   }
@@ -81,7 +115,8 @@ export class Leadership {
 
   applied(index: number, nowMs: number): void {
     if (this.proposals[0]?.index !== index) return
-    const { costBytes, completions } = this.proposals.shift()!
+    const { proposedMs, costBytes, completions } = this.proposals.shift()!
+    this.roundMs += (nowMs - proposedMs - this.roundMs) / 8
     this.unagreedBytes -= costBytes
     this.progressMs = nowMs
     completions.complete()

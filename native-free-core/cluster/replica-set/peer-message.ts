@@ -9,6 +9,8 @@ export interface RaftEnvelope {
   readonly bytes: Uint8Array
   /** One for each entry. */
   readonly bodies: readonly Uint8Array[]
+  /** The sender marks appends and their replies, which may take a shard link. The mark doesn't travel. */
+  readonly isReplicating?: boolean
 }
 
 export interface PartitionBounds {

@@ -126,7 +126,12 @@ export class ReplicaSet {
   get hasWork(): boolean {
     if (this.round !== undefined) return false
     if (this.node.mayHaveReady || this.inbox.length > 0 || this.quiet.hasNewPlan) return true
-    return this.leadership?.hasProposal === true && !this.duties!.isHandingOver
+    return this.proposalDueMs === 0
+  }
+
+  private get proposalDueMs(): number {
+    const isWaiting = this.leadership?.hasProposal === true && !this.duties!.isHandingOver && this.round === undefined
+    return isWaiting ? this.leadership!.collectsUntilMs : Number.POSITIVE_INFINITY
   }
 
   /** A quiet copy needs no ticks. */
@@ -136,7 +141,7 @@ export class ReplicaSet {
 
   /** The next deadline other than a tick. */
   get nextDeadlineMs(): number {
-    return this.isQuiet ? this.ticker.dueMs : this.node.outbox.dueMs
+    return this.isQuiet ? this.ticker.dueMs : Math.min(this.node.outbox.dueMs, this.proposalDueMs)
   }
 
   /** Whether the copy still needs the bytes of messages that it has received. */
@@ -168,8 +173,9 @@ export class ReplicaSet {
   beforeWrite(nowMs: number): void {
     if (this.round !== undefined) this.keepAlive(nowMs)
     this.round ??= this.beginRound(nowMs)
-    for (const message of this.node.outbox.takeDue(nowMs)) this.node.send(message)
-    const { round, log } = this
+    const { round, log, node } = this
+    // Entries leave before the leader's own write, so that it overlaps with those of its followers.
+    node.outbox.sendDue(node.members.voters, this.leadership?.overdueMs ?? 0, nowMs)
     if (round === undefined) return
     this.apply(round, nowMs)
     if (this.nextAgreed(round) !== undefined) log.carry()
@@ -243,7 +249,7 @@ export class ReplicaSet {
     for (const message of this.inbox.splice(0)) this.take(message, nowMs)
     this.inboxBytes = 0
     if (nowMs >= this.ticker.dueMs) for (let left = this.ticker.take(nowMs); left > 0; left--) this.tick(nowMs)
-    const round = node.beginRound()
+    const round = node.beginRound(nowMs)
     if (node.leader !== leader) this.changeCount++
     if (node.leader !== leader || round?.changesLog === true) this.quiet.wake(0, nowMs)
     if (node.leadingTerm !== leadership?.term) this.resign(errorTable.NOT_LEADER_OR_FOLLOWER.code)
@@ -263,7 +269,8 @@ export class ReplicaSet {
     const { placementVersion } = this.options.host
     // The open entry comes first, because a copy that applies a placement version must have all that was accepted
     // before it.
-    const count = leadership.hasProposal ? 1 : 0
+    const isDue = isTickDue || this.inbox.length > 0 || nowMs >= leadership.collectsUntilMs
+    const count = isDue && leadership.hasProposal ? 1 : 0
     if (count > 0) {
       node.propose(index, leadership.propose(index, nowMs))
       node.outbox.proposed(nowMs)
@@ -336,6 +343,9 @@ export class ReplicaSet {
     if (!this.options.host.mayStore && parcel.bodies.some(({ length }) => length > recordlessBytes)) return
     const facts = this.node.unpack(parcel)
     if (facts === undefined) return
+    if (facts.type === MessageType.appendReply && !facts.isRejection && facts.term === this.leadingTerm) {
+      this.node.outbox.written(from, facts.index)
+    }
     // A follower that woke up for another's vote request would lose track of how long its leader has been silent.
     if (from === this.node.leader) this.quiet.wake(0, nowMs)
     else if (this.isQuiet && this.duties !== undefined && facts.type !== MessageType.heartbeatReply) {

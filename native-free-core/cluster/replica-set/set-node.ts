@@ -26,6 +26,7 @@ import { Outbox } from './outbox.js'
 import type { PeerContent, RaftEnvelope } from './peer-message.js'
 import { encodeConfChange, type RaftMessageFacts, readRaftMessage } from './raft-message.js'
 import { RaftRound } from './raft-round.js'
+import { RoundBodies } from './round-bodies.js'
 import type { SetLog } from './set-log.js'
 import type { SetEntry } from './set-record.js'
 
@@ -46,17 +47,21 @@ export interface SetNodeOptions {
 }
 
 export class SetNode {
-  readonly outbox = new Outbox()
+  readonly outbox: Outbox
   private readonly node: RaftNode
   private readonly log: SetLog
   private readonly founders: Membership
   private readonly sendContent: SetNodeOptions['send']
-  /** The bodies of the entries that raft has received since its last Ready, by index and term. */
-  private readonly bodies = new Map<string, Uint8Array>()
+  /** The bodies of the entries that raft has received for the current round. */
+  private readonly bodies = new RoundBodies()
+  private lastAnswer: Uint8Array | undefined
   /** For each member that was sent a snapshot: the ticks until it is sent again. */
   private readonly snapshotTicks = new Map<number, number>()
   private snapshotIndex: number
   private compactedIndex: number
+  private overwrittenIndex = 0
+  /** Raft has tried to send an entry whose body is gone. */
+  private lacksBody = false
   private hasNewMembers = false
   /** The last heartbeat or heartbeat reply sent to each member. */
   private readonly heartbeats = new Map<number, RaftMessage>()
@@ -78,6 +83,7 @@ export class SetNode {
     const { base, term, vote, entries: tail } = log.state
     this.log = log
     this.sendContent = send
+    this.outbox = new Outbox(limits.lagMs, (to, bytes, sent) => this.sendAppend(to, bytes, sent))
     this.founders = { version: plan.recoveredVersion, voters: plan.founders, learners: [] }
     this.snapshotIndex = this.compactedIndex = base.index
     this.term = term
@@ -142,7 +148,7 @@ export class SetNode {
    * proposal.
    */
   propose(index: number, body: Uint8Array): void {
-    this.bodies.set(`${index}/${this.term}`, body)
+    this.bodies.add(index, this.term, body)
     this.node.propose([referenceTo(body)])
     this.mayHaveReady = true
   }
@@ -150,7 +156,7 @@ export class SetNode {
   /** Like `propose`, for a membership change. The previous change must already be applied. */
   proposeMembers(index: number, change: MemberChange): void {
     const body = new BodyWriter().members(change).take()
-    this.bodies.set(`${index}/${this.term}`, body)
+    this.bodies.add(index, this.term, body)
     this.node.proposeConfChange({ changes: [change], context: referenceTo(body) })
     this.mayHaveReady = true
   }
@@ -160,6 +166,7 @@ export class SetNode {
     if (this.memberChangeIn(entry.body) === undefined) return
     const { voters } = this.node.applyConfChange(this.raftEntryOf(entry))
     this.hasNewMembers = true
+    this.outbox.reset()
     if (!voters.includes(this.node.id)) this.role = RaftRole.follower
   }
 
@@ -202,8 +209,11 @@ export class SetNode {
       return undefined
     const { entries } = facts
     if (entries.length !== bodies.length) return undefined
-    if (!entries.every(({ data }, at) => isBodyOf(data, bodies[at]!))) return undefined
-    for (const [at, { index, term }] of entries.entries()) this.bodies.set(`${index}/${term}`, bodies[at]!)
+    for (let at = 0; at < entries.length; at++) {
+      const { index, term, data } = entries[at]!
+      if (!isBodyOf(data, bodies[at]!)) return undefined
+      this.bodies.add(index, term, bodies[at]!)
+    }
     return facts
   }
 
@@ -214,7 +224,8 @@ export class SetNode {
 
   tick(): void {
     this.node.tick()
-    this.outbox.tick()
+    // The last answer may have been lost, so it may be repeated from now on.
+    this.lastAnswer = undefined
     this.hurryElection()
     this.mayHaveReady = true
     // Raft sends a member nothing until it learns what became of the snapshot.
@@ -226,9 +237,16 @@ export class SetNode {
     }
   }
 
-  /** Drops raft's entries up to `index`. A member that needs them gets a snapshot instead. Call this between rounds. */
-  compact(index: number): void {
+  /**
+   * Drops raft's entries up to one whose body is overwritten. A member that needs them gets a snapshot instead. Call
+   * this between rounds.
+   */
+  compact(overwrittenIndex: number): void {
+    const index = (this.overwrittenIndex = Math.max(this.overwrittenIndex, overwrittenIndex))
     if (index <= this.compactedIndex) return
+    // Raft copies all entries that remain. At each tick, that takes a twentieth of a busy shard's time.
+    if (!this.lacksBody && 8 * (index - this.compactedIndex) < this.log.lastIndex - index) return
+    this.lacksBody = false
     this.renewSnapshot()
     this.node.compact(index)
     this.compactedIndex = index
@@ -243,8 +261,8 @@ export class SetNode {
     this.hasNewMembers = false
   }
 
-  /** A leader's entries are sent at once, so that its own write overlaps with those of its followers. */
-  beginRound(): RaftRound | undefined {
+  /** Leaves a leader's appends in the outbox. */
+  beginRound(nowMs: number): RaftRound | undefined {
     const ready = this.mayHaveReady ? this.node.ready() : undefined
     this.mayHaveReady = false
     if (ready === undefined) {
@@ -254,20 +272,27 @@ export class SetNode {
     this.term = ready.hardState?.term ?? this.term
     this.role = ready.softState?.role ?? this.role
     this.leader = ready.softState?.leader ?? this.leader
-    if (ready.softState !== undefined) this.heartbeats.clear()
+    if (ready.softState !== undefined) {
+      this.heartbeats.clear()
+      this.outbox.reset()
+    }
     if (ready.snapshot !== undefined) this.snapshotIndex = this.compactedIndex = ready.snapshot.index
-    for (const message of ready.messages) if (!waitsForDisk(message)) this.send(message)
+    for (const message of ready.messages) {
+      const { type, to, bytes } = message
+      if (type === MessageType.append) this.outbox.add(to, bytes, readRaftMessage(bytes)!, nowMs)
+      else if (!waitsForDisk(message)) this.send(message)
+    }
     const entries = ready.entries.map((entry) => {
       const body = this.bodyOf(entry)
       assert(body !== undefined, 'raft has an entry whose body never arrived')
       return { index: entry.index, term: entry.term, body }
     })
-    this.bodies.clear()
     return new RaftRound(ready, entries, this.log)
   }
 
   /** Call this once the round is written and applied. */
   endRound(): void {
+    this.bodies.clear()
     this.mayHaveReady = this.node.advance()
     // Raft ignores a snapshot that doesn't list its receiver as a member.
     if (this.hasNewMembers) this.renewSnapshot()
@@ -278,18 +303,38 @@ export class SetNode {
     if (type === MessageType.heartbeat || type === MessageType.heartbeatReply) this.heartbeats.set(to, message)
     if (type === MessageType.heartbeat) this.heartbeatCount++
     if (type === MessageType.snapshot) this.snapshotTicks.set(to, snapshotRepeatMs / tickMs)
-    const bodies = type === MessageType.append ? readRaftMessage(bytes)!.entries.map((one) => this.bodyOf(one)) : []
-    if (!this.outbox.mustLeave(message, bodies.length)) return
-    const isSent = bodies.every((body) => body !== undefined) && this.sendContent(to, { kind: 'raft', bytes, bodies })
-    if (!isSent) this.node.reportUnreachable(to)
+    const isReplicating = type === MessageType.appendReply
+    if (isReplicating && this.repeatsLastAnswer(bytes)) return
+    if (!this.sendContent(to, { kind: 'raft', bytes, bodies: [], isReplicating })) this.node.reportUnreachable(to)
+  }
+
+  /** Raft also answers the appends that only announce what is agreed. */
+  private repeatsLastAnswer(bytes: Uint8Array): boolean {
+    const last = this.lastAnswer
+    this.lastAnswer = bytes
+    if (last?.length !== bytes.length) return false
+    for (let at = 0; at < bytes.length; at++) if (last[at] !== bytes[at]) return false
+    return true
+  }
+
+  private sendAppend(to: number, bytes: Uint8Array, entries: readonly RaftEntry[]): void {
+    const bodies: Uint8Array[] = []
+    for (const entry of entries) {
+      const body = this.bodyOf(entry)
+      this.lacksBody ||= body === undefined
+      if (body === undefined) return this.node.reportUnreachable(to)
+      bodies.push(body)
+    }
+    if (!this.sendContent(to, { kind: 'raft', bytes, bodies, isReplicating: true })) this.node.reportUnreachable(to)
   }
 
   private bodyOf({ index, term, data }: RaftEntry): Uint8Array | undefined {
     if (data.length === 0) return emptyBody
-    return this.bodies.get(`${index}/${term}`) ?? this.log.bodyOf(index, term)
+    return this.bodies.find(index, term) ?? this.log.bodyOf(index, term)
   }
 
   close(): void {
+    this.outbox.reset()
     this.role = RaftRole.follower
     this.leader = 0
     this.node.destroy()

@@ -17,6 +17,7 @@ export interface PeerSettings {
   readonly secrets: readonly string[]
   readonly tls: PeerTls | undefined
   readonly allowInsecure: boolean
+  readonly shardLinks: boolean
   readonly electionTimeoutMs: number
   readonly identity: unknown
   readonly doorbell: SharedArrayBuffer

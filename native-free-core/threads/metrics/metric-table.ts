@@ -295,6 +295,8 @@ export const metricTable = {
   streambus_damaged_segments: row('gauge', 'count', ['scrape'],
     'Damaged segments that the last scrub found. 0 until the first scrub has finished.'),
   streambus_partitions: shardRow('gauge', 'count', 'Partitions on the shard, including copies that follow.'),
+  streambus_shard_links: row('gauge', 'count', ['shard'], 'Sockets on which a shard replicates with another broker.'),
+  streambus_shard_link_failures_total: row('counter', 'count', ['shard'], 'Shard links that never opened, or stalled.'),
   streambus_shard_busy_ratio: shardRow('gauge', 'ratio',
     'Share of time that the shard was busy.'),
 

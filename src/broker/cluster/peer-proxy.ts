@@ -99,9 +99,9 @@ export class PeerProxy implements Peers, PeerChannels {
 
   private constructor(options: PeerProxyOptions, tls: PeerTls | undefined) {
     const { config, identity, log } = options
-    const { brokerId, host, peerPort: port, allowInsecure, electionTimeoutMs } = config
+    const { brokerId, host, peerPort: port, allowInsecure, electionTimeoutMs, shardLinks } = config
     this.secrets = clusterSecretsOf(config)
-    const own = { brokerId, host, port, secrets: this.secrets, allowInsecure, electionTimeoutMs }
+    const own = { brokerId, host, port, secrets: this.secrets, allowInsecure, electionTimeoutMs, shardLinks }
     const settings: PeerSettings = { ...own, tls, identity, doorbell: this.doorbell }
     const { port1, port2 } = new MessageChannel()
     this.options = options

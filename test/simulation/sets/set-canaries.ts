@@ -17,7 +17,7 @@ import { ReplicaSet } from '#core/cluster/replica-set/replica-set.js'
 import { type PlacedEntry, SetLog } from '#core/cluster/replica-set/set-log.js'
 import { SetNode } from '#core/cluster/replica-set/set-node.js'
 import type { SetPoint } from '#core/cluster/replica-set/set-point.js'
-import type { SetRecord } from '#core/cluster/replica-set/set-record.js'
+import type { SetEntry, SetRecord } from '#core/cluster/replica-set/set-record.js'
 import { SetReplay } from '#core/cluster/replica-set/set-replay.js'
 import { Partition } from '#workers/shard/partition.js'
 import { PartitionMoves } from '#workers/shard/sets/partition-moves.js'
@@ -58,6 +58,14 @@ const mistakes: Readonly<Record<string, SetCanary['apply']>> = {
     real(nowMs)
     for (const message of set['round']?.takeAnswers() ?? []) set['node'].send(message)
   }),
+  'joined-entries-answered-before-the-sync': around(ReplicaSet, 'beforeWrite', (set, real, nowMs) => {
+    const isJoined = set['inbox'].some(({ content }) => content.kind === 'raft' && content.bodies.length > 1)
+    real(nowMs)
+    if (isJoined) for (const message of set['round']?.takeAnswers() ?? []) set['node'].send(message)
+  }),
+  'body-of-an-old-term': around(SetNode, 'bodyOf', (node, real, entry: SetEntry) => {
+    return node['log']['tail'].find(({ index }) => index === entry.index)?.body ?? real(entry)
+  }),
   'applies-before-agreed': () =>
     patchGetter(RaftRound.prototype, 'agreedIndex', function (this: RaftRound) {
       return this['log'].lastIndex
@@ -82,7 +90,7 @@ const mistakes: Readonly<Record<string, SetCanary['apply']>> = {
   'old-image-skips-records': around(SetPartitions, 'canApply', () => true),
   'bodies-are-believed': around(SetNode, 'unpack', (node, _real, { bytes, bodies }: RaftEnvelope) => {
     const facts = readRaftMessage(bytes)!
-    for (const [at, { index, term }] of facts.entries.entries()) node['bodies'].set(`${index}/${term}`, bodies[at]!)
+    for (const [at, { index, term }] of facts.entries.entries()) node['bodies'].add(index, term, bodies[at]!)
     return facts
   }),
   'snapshot-before-all-is-pulled': () => patchGetter(FollowerCatchUp.prototype, 'isComplete', () => true),

@@ -60,6 +60,8 @@ export class SetCluster {
         raft,
         network,
         smallestJournalBytes: journalBytes,
+        // A step is ten times as long as a real round of replication.
+        lagMs: 10 * stepMs,
         clockMs: () => (this.spentMs += this.requestMs),
       },
     }

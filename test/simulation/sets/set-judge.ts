@@ -66,6 +66,8 @@ export class SetJudge {
 
   answered(broker: SetBroker, setId: number): void {
     const { log } = broker.sets.get(setId)!
+    const unsynced = log['tail'].find(({ position }) => position > log['journal'].committedPosition)
+    if (unsynced) throw new Error(`broker ${broker.id} answers before it has synced entry ${unsynced.index}`)
     this.promises.set(log.raftId, log['hardState'])
   }
 

@@ -45,7 +45,7 @@ import { userSecrets } from '#src/broker/security/user-secrets.js'
 import { Ownership } from '#workers/archive/ownership.js'
 import { problemOf } from '#workers/archive/refusal.js'
 import { refusalIn, sendRefusal } from '#workers/peer/refusal-frames.js'
-import { Kind } from '#workers/peer/wire.js'
+import { Kind } from '#workers/shared/peer-wire/wire.js'
 import { founded, member } from '../quorum/brokers.js'
 
 interface PinnedError {

@@ -12,7 +12,7 @@ import { FaultyLinks } from '#workers/peer/faulty-links.js'
 import type { Introduction } from '#workers/peer/handshake.js'
 import { Peer } from '#workers/peer/peer.js'
 import { Splices } from '#workers/peer/splices.js'
-import { lanes } from '#workers/peer/wire.js'
+import { lanes } from '#workers/shared/peer-wire/wire.js'
 
 /** Its writes complete only when the test says so. */
 function stuckConnection() {

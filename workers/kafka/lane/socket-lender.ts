@@ -5,15 +5,12 @@
 import type { LoanEnd, SocketLoan } from '#core/threads/mailbox/socket-loans.js'
 import type { MainPort } from '../../shared/front-end/main-port.js'
 import type { LoanRest } from '../../shared/kafka-lane/loan-rest.js'
+import { type DuplicateDescriptor, loadDuplicateDescriptor } from '../../shared/duplicate-descriptor.js'
 import { libcFunction, type LibcFunction } from '../../shared/libc.js'
 import type { KafkaThread } from '../kafka-thread.js'
 import { BusyWriters } from './busy-writers.js'
 import type { Loan } from './loan.js'
 
-/** Linux's F_DUPFD_CLOEXEC. After a plain dup, child processes would keep connections open. */
-const duplicateCommand = 1030
-/** libuv never closes the descriptors of the standard streams. */
-const lowestDescriptor = 3
 /** SHUT_RDWR. */
 const bothWays = 2
 /** POLLRDHUP. */
@@ -26,7 +23,7 @@ export class SocketLender {
   private readonly loans = new Map<number, Loan>()
   private readonly countsByShard: number[]
   private lastId = 0
-  private readonly fcntl: LibcFunction | undefined
+  private readonly duplicate: DuplicateDescriptor | undefined
   private readonly poll: LibcFunction | undefined
   private readonly shutdown: LibcFunction | undefined
 
@@ -38,7 +35,7 @@ export class SocketLender {
     if (broker.config.maxSocketsPerShard === 0 || broker.settings.tls || broker.router.tracer) return
     this.shutdown = libcFunction('int shutdown(int, int)')
     this.poll = this.shutdown && libcFunction('int poll(void *, unsigned long, int)')
-    this.fcntl = this.poll && libcFunction('int fcntl(int, int, long)')
+    this.duplicate = this.poll && loadDuplicateDescriptor()
   }
 
   get count(): number {
@@ -53,7 +50,7 @@ export class SocketLender {
 
   /** Returns the shard with the fewest sockets among those of the partitions, or undefined if none can take one. */
   shardFor(partitionIds: Iterable<number>): number | undefined {
-    if (this.fcntl === undefined) return undefined
+    if (this.duplicate === undefined) return undefined
     let best: number | undefined
     for (const partitionId of partitionIds) {
       const shard = this.broker.router.shardNumberOf(partitionId)
@@ -65,7 +62,7 @@ export class SocketLender {
   /** Returns false if the shard has filled up meanwhile, or the process has no descriptor left. */
   lend(loan: Loan, terms: Omit<SocketLoan, 'id'>): boolean {
     if (!this.hasRoom(loan.shard)) return false
-    const descriptor = this.fcntl!.call(terms.descriptor, duplicateCommand, lowestDescriptor)
+    const descriptor = this.duplicate!(terms.descriptor)
     if (descriptor < 0) return false
     this.loans.set(++this.lastId, loan)
     this.countsByShard[loan.shard]!++

@@ -3,6 +3,7 @@
  * its other partitions.
  * Runs on: shard worker. Touches: the open commit, the raft module. A broker on its own has none of this.
  */
+import { peerLimits } from '#core/base/config/peer-limits.js'
 import type { SetImage } from '#core/cluster/placement/cluster-image.js'
 import { type Holder, replicaRoleOf, memberOf } from '#core/cluster/placement/replica-role.js'
 import { assert } from '#core/base/errors/assert.js'
@@ -58,7 +59,7 @@ export class ReplicaSets implements SetContext, ReplicaSetHost, PeerReceiver {
     const { journal } = shard
     const { smallestJournalBytes, network } = options.replication
     const { config, storageId = '', shardCount } = options.settings
-    const { largestBatchBytes = 0 } = options.replication
+    const { largestBatchBytes = 0, lagMs = peerLimits.followerLagMs } = options.replication
     const hasSpace = journal.lapBytes >= smallestJournalBytes && journal.largestEntryBytes > largestBatchBytes
     assert(hasSpace, 'a journal is smaller than other brokers think')
     this.shard = shard
@@ -68,7 +69,7 @@ export class ReplicaSets implements SetContext, ReplicaSetHost, PeerReceiver {
     this.holder = { brokerId: config.brokerId, storageId }
     const entryBytes = smallestJournalBytes / 4
     const unagreedBytes = Math.min(entryBytes, Math.floor(journal.lapBytes / 12))
-    this.limits = { entryBytes, unagreedBytes, bodyBytes: unagreedBytes / 4 }
+    this.limits = { entryBytes, unagreedBytes, bodyBytes: unagreedBytes / 4, lagMs }
     this.budget = new PullBudget(shard, config.catchUpBytesPerSecond / shardCount)
     shard.gate.largestBatchBytes = entryBytes - batchOverheadBytes
     this.pullAnswers = new PullResponder(entryBytes / 4, shard.gate.largestBatchBytes, options.logError)
@@ -241,5 +242,6 @@ export class ReplicaSets implements SetContext, ReplicaSetHost, PeerReceiver {
     this.isClosed = true
     for (const set of this.running.splice(0)) set.close(code)
     this.network.flush()
+    this.network.links?.closeAll()
   }
 }

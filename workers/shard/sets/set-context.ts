@@ -15,6 +15,7 @@ import type { UnopenedPartitions } from '../unopened-partitions.js'
 import type { WriteGate } from '../write-gate.js'
 import type { PullResponder } from './pull-responder.js'
 import type { PullBudget } from './pull-budget.js'
+import type { ShardLinks } from './shard-links.js'
 
 /** What a shard needs to be part of a cluster. */
 export interface Replication {
@@ -23,12 +24,16 @@ export interface Replication {
   readonly smallestJournalBytes: number
   /** The batch size that every journal can hold from feature level 4 on, if that is larger. */
   readonly largestBatchBytes?: number
+  /** Replaces `peerLimits.followerLagMs` where the clock is coarse. */
+  readonly lagMs?: number
   readonly network: PeerNetwork
   /** A clock that keeps advancing during a turn. */
   readonly clockMs: () => number
 }
 
 export interface PeerNetwork {
+  /** Absent where the network is a model. */
+  readonly links?: ShardLinks
   /** Copies the message before it returns. Returns false if the message was dropped. */
   send(message: PeerMessage): boolean
   /** Sends the queued messages right away. */

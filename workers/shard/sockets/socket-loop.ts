@@ -32,6 +32,7 @@ export class SocketLoop {
     this.hasTls = hasTls
     this.thread = thread
     thread.openSockets = (rings) => new ShardSockets(rings, say, this.wake)
+    if (thread.links !== undefined) thread.links.wake = this.wake
   }
 
   /** Resolves with false when the last socket has gone, or with true if the shard has ended. */
@@ -43,7 +44,8 @@ export class SocketLoop {
       })
     } finally {
       this.running = this.rung = undefined
-      this.thread.sockets!.closeAll()
+      this.thread.sockets?.closeAll()
+      this.thread.links?.closeAll()
       clearTimeout(this.timer)
       this.timerMs = Number.POSITIVE_INFINITY
       // A ring wakes one waiter, so a wait that stayed would take it from the sleeping thread.
@@ -64,7 +66,7 @@ export class SocketLoop {
   private readonly step = (): void => {
     const { thread, running } = this
     if (running === undefined) return void (this.isDue = false)
-    if (this.readsOn(thread.sockets!)) return void setImmediate(this.step)
+    if (this.readsOn()) return void setImmediate(this.step)
     try {
       let stepMs = thread.unsyncedPath === undefined ? thread.step() : this.resume()
       if (thread.unsyncedPath !== undefined) {
@@ -73,7 +75,7 @@ export class SocketLoop {
       }
       this.isDue = false
       if (stepMs === ended || !thread.hasSockets) return running.resolve(stepMs === ended)
-      const sleepMs = stepMs === 0 ? 0 : Math.min(stepMs, thread.sockets!.maxSleepMs)
+      const sleepMs = stepMs === 0 ? 0 : Math.min(stepMs, thread.sockets?.maxSleepMs ?? stepMs)
       if (sleepMs === 0) this.wake()
       else this.sleep(sleepMs)
     } catch (error) {
@@ -103,14 +105,18 @@ export class SocketLoop {
   }
 
   /** Returns whether to read once more before the step, so that batches which have arrived share a commit. */
-  private readsOn(sockets: ShardSockets): boolean {
-    const { newBytes } = sockets
+  private readsOn(): boolean {
+    const { sockets, links } = this.thread
+    const newBytes = (sockets?.newBytes ?? 0) + (links?.newBytes ?? 0)
     const readsOn =
       this.thread.unsyncedPath === undefined
         ? this.hasTls && newBytes - this.seenBytes >= busyTurnBytes && newBytes < fullStepBytes
         : newBytes > this.seenBytes && this.earlySync!.isUnderWay
-    this.seenBytes = sockets.newBytes = readsOn ? newBytes : 0
-    return readsOn
+    this.seenBytes = readsOn ? newBytes : 0
+    if (readsOn) return true
+    if (sockets !== undefined) sockets.newBytes = 0
+    if (links !== undefined) links.newBytes = 0
+    return false
   }
 
   private sleep(sleepMs: number): void {

@@ -149,10 +149,10 @@ export class RaftInstance {
     this.refresh()
   }
 
-  /** Growing memory detaches the views. */
+  /** Growing memory detaches the views, which makes them empty. */
   private refresh(): void {
+    if (this.bytes.length > 0) return
     const { buffer } = this.exports.memory
-    if (this.bytes.buffer === buffer) return
     this.bytes = new Uint8Array(buffer)
     this.view = new DataView(buffer)
   }

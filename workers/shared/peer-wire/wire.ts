@@ -1,6 +1,6 @@
 /**
  * Frames between brokers, and the connections that they travel on.
- * Runs on: peer worker. Touches: constants only. Little-endian.
+ * Runs on: peer worker, shards with links. Touches: constants only. Little-endian.
  *
  *  0                  4            8
  *  +------------------+------------+- - - -+- - - - - - - - - - - - - - -+
@@ -52,6 +52,8 @@ export const Kind = {
   proofs: 21,
   /** Replaces `refusal` for brokers whose greeting has `readsCauses`. See refusal-frames.ts. */
   refusalWithCause: 22,
+  /** Invites one of the receiver's shards to open a link. See link-offers.ts. */
+  linkOffer: 23,
 } as const
 
 /** Each lane has its own connection, so that no kind of traffic queues behind another. */

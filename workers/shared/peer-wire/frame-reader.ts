@@ -1,6 +1,6 @@
 /**
  * Splits a socket's bytes into frames. The socket reads straight into this buffer where Node.js allows it.
- * Runs on: peer worker. Touches: its buffer.
+ * Runs on: peer worker, shards with links. Touches: its buffer.
  */
 import { peerLimits } from '#core/base/config/peer-limits.js'
 import { wireBytesOf, wireHeadBytes } from './wire.js'

@@ -1,0 +1,63 @@
+/**
+ * Picks shard links out of the listener's new connections, by the tag in their first bytes. That has to happen before
+ * TLS begins, because Node.js can't move a TLS session to another thread.
+ * Runs on: peer worker. Touches: new sockets, timers.
+ */
+import { randomBytes } from 'node:crypto'
+import type { Socket } from 'node:net'
+import { peerLimits } from '#core/base/config/peer-limits.js'
+import { type DuplicateDescriptor, loadDuplicateDescriptor } from '../shared/duplicate-descriptor.js'
+
+/** A connection that stays silent for longer is served as usual, with the usual limits. */
+const firstBytesMs = 1000
+
+export class LinkArrivals {
+  private readonly expected = new Map<string, (descriptor: number) => void>()
+  private readonly held = new Set<Socket>()
+  private duplicate: DuplicateDescriptor | false | undefined
+
+  /** Returns the tag, which works once, or undefined without libc. `onArrival` must close the descriptor. */
+  expect(onArrival: (descriptor: number) => void): string | undefined {
+    this.duplicate ??= loadDuplicateDescriptor() ?? false
+    if (!this.duplicate) return undefined
+    const tag = `streambus-${randomBytes(16).toString('hex')}`
+    this.expected.set(tag, onArrival)
+    setTimeout(() => this.expected.delete(tag), peerLimits.handshakeMs).unref()
+    return tag
+  }
+
+  /** Calls `serve` unless the socket is a link, or closes first. */
+  sort(socket: Socket, serve: () => void): void {
+    const { held } = this
+    if (this.expected.size === 0 || held.size >= peerLimits.pendingConnectionsPerAddress) return serve()
+    const drop = (): void => void socket.destroy()
+    const decide = (chunk?: Buffer): void => {
+      clearTimeout(timer)
+      held.delete(socket)
+      if (chunk !== undefined && this.handOver(socket, chunk.toString('latin1'))) drop()
+      if (socket.destroyed) return
+      socket.pause().off('data', decide).off('error', drop)
+      if (chunk !== undefined) socket.unshift(chunk)
+      serve()
+      // TLS reads the returned bytes in the next tick, and would miss them in a flowing stream.
+      process.nextTick(() => socket.resume())
+    }
+    const timer = setTimeout(decide, firstBytesMs).unref()
+    socket.once('close', () => held.delete(socket))
+    held.add(socket.on('data', decide).on('error', drop))
+  }
+
+  close(): void {
+    for (const socket of this.held) socket.destroy()
+  }
+
+  private handOver(socket: Socket, tag: string): boolean {
+    const onArrival = this.expected.get(tag)
+    if (onArrival === undefined || !this.duplicate) return false
+    this.expected.delete(tag)
+    // Node.js has no public way to read the descriptor.
+    const descriptor = this.duplicate((socket as unknown as Record<'_handle', { readonly fd: number }>)['_handle'].fd)
+    if (descriptor >= 0) onArrival(descriptor)
+    return true
+  }
+}
