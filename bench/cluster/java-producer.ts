@@ -21,7 +21,9 @@ export async function inTopic<Result>(
   try {
     return await measure(topic)
   } finally {
-    await driver.command('delete', { broker: place.broker, topic }).catch(() => undefined)
+    // Throwing here would hide the run's own result or error.
+    const warn = ({ message }: Error): void => console.error(`topic ${topic} was not deleted: ${message}`)
+    await driver.command('delete', { broker: place.broker, topic }).catch(warn)
   }
 }
 

@@ -66,7 +66,7 @@ export class LinkOffers {
     }
   }
 
-  /** Ends the links that may no longer be. A shard whose ring is full gets the order at a later tick. */
+  /** Closes the links whose route is in doubt. If a shard's ring is full, the next tick tries again. */
   review(): void {
     for (const grant of this.grants) {
       const { peer, relay } = grant

@@ -69,7 +69,7 @@ describe('shard links', () => {
 
   it('take a tag once, and leave other connections their first bytes', async () => {
     const { arrivals, served, start } = await pair()
-    arrivals.expect(() => expect.fail('nobody has this tag'))
+    arrivals.expect(() => expect.fail('this tag was never sent'))
     connect(start.socket.port, '127.0.0.1').end(start.socket.tag)
     await until('it is served as usual', () => served.length > 0)
     expect(served).to.deep.equal([start.socket.tag])

@@ -1,6 +1,6 @@
 /**
  * The shard's end of its rings to the peer worker, its links, and its raft module. Only a cluster loads this.
- * Runs on: shard worker. Touches: those two rings, the peer worker's doorbell.
+ * Runs on: shard worker. Touches: those two rings, the peer worker's doorbell, the links' sockets.
  */
 import { getRandomValues } from 'node:crypto'
 import { copyBytes, copyOfBytes } from '#core/base/bytes/copy-bytes.js'
