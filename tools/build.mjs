@@ -27,7 +27,7 @@ const isProgram = import.meta.url === pathToFileURL(process.argv[1] ?? '').href
 const targets = process.argv.slice(2)
 // Many npm scripts begin with this program: it installs what they need.
 if (isProgram) install(targets.join() === 'dist' ? 'run' : 'all')
-const { build } = await import('esbuild')
+const { build, transform } = await import('esbuild')
 
 /** Each bundle of dist/ and the source file it starts from. */
 const bundles = {
@@ -414,12 +414,33 @@ export async function buildDist() {
     mainFields: ['module', 'main'],
     entryPoints: Object.fromEntries(Object.entries(entries).filter(isWorker)),
   })
+  const scripts = Object.keys({ ...main.metafile.outputs, ...workers.metafile.outputs }).filter((path) =>
+    path.endsWith('.js'),
+  )
+  await Promise.all(scripts.map((path) => restoreConstants(join(root, path))))
   const inputs = [main, page, workers].flatMap(({ metafile }) => Object.keys(metafile.inputs))
   writeFileSync(join(root, 'dist/LICENSES.txt'), packageTexts(packageFolders(inputs)))
   for (const bundle of Object.values(clientBundles)) await build({ ...inOneFile, ...bundle })
   await buildOperator()
   unpackRaft()
   writeBuildStamp(root, 'dist', startedAt)
+}
+
+/**
+ * esbuild turns every top-level `const` and class of a bundle into a `var`, which V8 loads and checks at each use. This
+ * turns them back, which makes loops over records up to a quarter faster.
+ * @param {string} path of a bundle that isn't minified
+ * @returns {Promise<void>}
+ */
+export async function restoreConstants(path) {
+  const code = readFileSync(path, 'utf8')
+  // esbuild's own helpers and lazy modules stay as they are.
+  const declaration = /^var (?!init_|require_|__)([\w$]+) = /gm
+  /** @type {(assigned: Set<string>) => string} */
+  const except = (assigned) => code.replace(declaration, (all, name) => (assigned.has(name) ? all : `const ${name} = `))
+  const { warnings } = await transform(except(new Set()), { logOverride: { 'assign-to-constant': 'warning' } })
+  const assignments = warnings.filter(({ id }) => id === 'assign-to-constant')
+  writeFileSync(path, except(new Set(assignments.map(({ text }) => text.split('"')[1]))))
 }
 
 /**

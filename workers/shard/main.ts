@@ -3,6 +3,7 @@
  * Runs on: shard worker. Touches: its port (read without an event loop).
  *
  * Unless the shard has sockets, the event loop gets one turn a second, for the garbage collection observer.
+ * All imports are static, because the bundler turns the constants of a lazy module and its imports into variables.
  */
 import { parentPort, workerData } from 'node:worker_threads'
 import { setNativeCopy } from '#core/base/bytes/copy-bytes.js'
@@ -16,7 +17,9 @@ import { pinThread } from '../shared/pin-thread.js'
 import { ended, threadPortOf } from '../shared/thread-port.js'
 import { trimMemory } from '../shared/trim-memory.js'
 import { GcPauseMonitor } from './gc-pause-monitor.js'
+import { replicationOver } from './sets/peer-port.js'
 import { ShardThread } from './shard-thread.js'
+import { SocketLoop } from './sockets/socket-loop.js'
 
 const settings = workerData as ShardSettings
 if (parentPort === null) throw new StreamBusError('USAGE', 'a shard runs as a worker thread only')
@@ -26,8 +29,7 @@ async function run(thread: ShardThread): Promise<void> {
   const collections = new GcPauseMonitor((pauseMs) => thread.collected(pauseMs))
   const { config } = settings
   const mayHaveSockets = hasShardSockets(config) || thread.links !== undefined
-  const loaded = mayHaveSockets ? await import('./sockets/socket-loop.js') : undefined
-  const sockets = loaded && new loaded.SocketLoop(thread, port.say, config.tlsCertificateFile !== '')
+  const sockets = mayHaveSockets ? new SocketLoop(thread, port.say, config.tlsCertificateFile !== '') : undefined
   for (;;) {
     if (thread.hasSockets && (await sockets!.run())) return
     const sleepMs = thread.step()
@@ -50,7 +52,7 @@ try {
   setNativeCopy(Buffer.prototype)
   const { peerRings } = settings
   const logError = (message: string): void => port.say({ kind: 'log', level: 'error', message })
-  const replication = peerRings && (await import('./sets/peer-port.js')).replicationOver(peerRings, settings, logError)
+  const replication = peerRings && replicationOver(peerRings, settings, logError)
   const tuning = { pin: pinThread, adviseHugePages, trimMemory }
   await run(new ShardThread(settings, await loadDisk(settings), port, tuning, replication))
   port.say({ kind: 'stopped' })

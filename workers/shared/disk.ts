@@ -35,6 +35,7 @@ import { BackgroundFreeing } from './background-freeing.js'
 import { DirectAppend, directAlignment, minDirectBytes } from './direct-append.js'
 import { measureDisk } from './measure-disk.js'
 import { openWholeFileSystem, type WholeFileSystem } from './whole-file-system.js'
+import { applyInjectedFaults } from './injected-faults.js'
 
 export { directAlignment } from './direct-append.js'
 
@@ -501,7 +502,6 @@ export interface DiskChoice {
 export async function loadDisk(choice: DiskChoice | undefined): Promise<Disk> {
   const disk = choice?.diskModule === undefined ? createDisk() : await diskOfModule(choice.diskModule)
   if (choice?.faults === undefined) return disk
-  const { applyInjectedFaults } = await import('./injected-faults.js')
   return applyInjectedFaults(choice.faults, disk)
 }
 

@@ -1,5 +1,5 @@
 /**
- * Applies the faults on the broker's board to a worker. Loaded only with `chaos: true`.
+ * Applies the faults on the broker's board to a worker. Used only with `chaos: true`.
  * Runs on: workers. Touches: the thread's Date.now, its disk.
  */
 import { constants } from 'node:os'
