@@ -13,6 +13,7 @@ import { BatchWriter, recordGrowthBytes } from '#src/broker/grpc/records/batch-w
 import { memoryOf } from '#src/broker/grpc/records/protobuf.js'
 import { decode } from '#src/broker/grpc/records/decode.js'
 import { parseAppend, parseSend } from '#src/broker/grpc/records/parse-records.js'
+import { recycleRecords } from '#src/broker/grpc/records/sent-records.js'
 import { appendedMessage, DeliveryWriter } from '#src/broker/grpc/records/write-records.js'
 import { Random } from '../../bench/support/random.js'
 
@@ -50,14 +51,17 @@ function plain({ key, value, headers, timestampMs = -1, partition = -1 }: any) {
 }
 
 /** Our records lie in their message, and go through BatchWriter. The library's go through the usual builder. */
-function batchOf(records: any[], message: Buffer | undefined) {
+function batchOf(records: any, message: Buffer | undefined) {
   const [identity, nowMs] = [{ producerId: 2 ** 40, producerEpoch: 3, isTransactional: records.length > 2 }, 1.8e12]
-  const partitions = records.map(({ partition = -1 }) => partition)
+  const indexes = Array.from({ length: records.length }, (_, index) => index)
+  const partitions = indexes.map((index) => (message ? records.partitionOf(index) : (records[index].partition ?? -1)))
   if (records.length === 0) return []
   if (message !== undefined) {
-    const limit = records.reduce((sum, { sizeBytes }) => sum + sizeBytes + recordGrowthBytes, 70)
+    const limit = indexes.reduce((sum, index) => sum + records.sizeOf(index) + recordGrowthBytes, 70)
     const writer = new BatchWriter(memoryOf(message), memoryOf(Buffer.alloc(limit, 0xee)), 9, limit)
-    for (const record of records) writer.add(record, nowMs)
+    for (const index of indexes) writer.add(records, index, nowMs)
+    // The next case finds these rows in its table.
+    recycleRecords(records)
     return [partitions, hex(writer.finish(identity, 7))]
   }
   const builder = new RecordBatchBuilder(0)

@@ -15,6 +15,7 @@ import { requestEnded } from '#core/frontend/http/request-body.js'
 import type { ApiName } from '#core/wire/protocol/codecs.generated.js'
 import type { GrpcExchange } from './grpc-exchange.js'
 import { messageHeadBytes, MessageReader } from './message-reader.js'
+import type { PooledBytes } from './pooled-bytes.js'
 import { asTemporary, statusOf, trailersOf } from './status.js'
 
 /** Proxies don't pass HTTP/2's pings on, so a quiet call gets an empty message. */
@@ -32,6 +33,7 @@ export class GrpcCall extends OpenCall {
   onGroupChanged: (() => void) | undefined
   private reader: MessageReader | undefined
   private readonly rightChecks: (() => void)[] = []
+  private lastMessage: PooledBytes | undefined
   private keptBytes = 0
   private unreadCount = 0
 
@@ -53,11 +55,14 @@ export class GrpcCall extends OpenCall {
   async read(limitMs?: number): Promise<Uint8Array | undefined> {
     if (this.reader === undefined) {
       const maxBytes = this.isAdmitted ? fixedLimits.grpcMessageBytes : fixedLimits.grpcPublicMessageBytes
-      this.reader = new MessageReader(this.exchange.stream, maxBytes, () => this.keep(0))
+      this.reader = new MessageReader(this.exchange.stream, this.services.context.router.blocks, maxBytes, () =>
+        this.keep(0),
+      )
       this.onClose(() => this.reader?.close())
     }
+    this.lastMessage = undefined
     const message = await (limitMs === undefined ? this.reader.next() : this.within(limitMs, this.reader.next()))
-    const sizeBytes = message?.length ?? 0
+    const sizeBytes = message?.bytes.length ?? 0
     this.traffic.receivedBytes += sizeBytes
     this.account.meter.receivedBytes += sizeBytes
     this.keep(sizeBytes)
@@ -65,7 +70,13 @@ export class GrpcCall extends OpenCall {
     await this.formats.turn(this, sizeBytes)
     this.keep(-sizeBytes)
     if (this.isClosed) throw requestEnded()
-    return message
+    this.lastMessage = message
+    return message?.bytes
+  }
+
+  /** Call it when nothing refers to the message that was read last. */
+  recycleMessage(): void {
+    this.lastMessage?.recycle()
   }
 
   /** The first message has a time limit, and counts as held until the call ends. */
@@ -90,12 +101,14 @@ export class GrpcCall extends OpenCall {
     this.write(framed)
   }
 
-  /** Takes whole messages with their heads. */
-  override write(piece: Content): void {
+  /** Takes whole messages with their heads. Their `memory` is recycled once the socket has taken them. */
+  override write(piece: Content, memory?: PooledBytes): void {
     if (!this.isStreaming) this.begin(200, {}, this.isAdmitted ? framing : undefined)
     this.unreadCount = this.isFull ? this.unreadCount + 1 : 0
     if (this.unreadCount > fixedLimits.grpcUnreadMessages && !this.isClosed) this.cutOff()
+    this.exchange.memoryOfWrite = memory
     super.write(piece)
+    this.exchange.memoryOfWrite = undefined
   }
 
   /** Runs the task until the call closes. */

@@ -10,6 +10,7 @@ import type { NodeConnection } from '../gateway/node-connection.js'
 import { headerIn } from '../gateway/node-exchange.js'
 import { lingerMs } from '../gateway/transport.js'
 import type { IncomingCall } from './grpc-listener.js'
+import type { PooledBytes } from './pooled-bytes.js'
 import { Status } from './status.js'
 
 const head = { ':status': 200, 'content-type': 'application/grpc', 'grpc-accept-encoding': 'identity' }
@@ -26,6 +27,8 @@ export class GrpcExchange implements Exchange {
   readonly body: RequestBody
   isOver: boolean
   listener: ExchangeListener | undefined
+  /** The call sets it during a write. */
+  memoryOfWrite: PooledBytes | undefined
   trailers: Headers = { 'grpc-status': Status.OK }
   private readonly headers: IncomingHttpHeaders
   private readonly onStatus: (status: string | undefined) => void
@@ -73,7 +76,9 @@ export class GrpcExchange implements Exchange {
   }
 
   write(piece: Content): boolean {
-    return !this.isWritable || this.stream.write(piece)
+    const memory = this.memoryOfWrite
+    // After a reset, a part of the piece may still be on its way to the socket.
+    return !this.isWritable || this.stream.write(piece, (error) => !error && this.isWritable && memory?.recycle())
   }
 
   end(): void {

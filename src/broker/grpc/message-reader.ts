@@ -3,20 +3,24 @@
  * Runs on: main. Touches: the flow control of its stream.
  */
 import type { ServerHttp2Stream } from 'node:http2'
+import type { BlockPool } from '#core/base/bytes/block-pool.js'
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { requestEnded } from '#core/frontend/http/request-body.js'
+import { PooledBytes } from './pooled-bytes.js'
 import { malformed } from './records/protobuf.js'
 
 export const messageHeadBytes = 5
 
 export class MessageReader {
   private readonly stream: ServerHttp2Stream
+  private readonly pool: BlockPool
   private readonly maxBytes: number
   private readonly onHeld: () => void
   private readonly head = Buffer.alloc(messageHeadBytes)
   /** The head, or else the message, that is being filled. */
-  private target: Buffer = this.head
+  private target: Uint8Array = this.head
+  private message: PooledBytes | undefined
   private filledBytes = 0
   /** What has arrived beyond one complete message. The stream is paused meanwhile. */
   private rest: Buffer | undefined
@@ -25,7 +29,8 @@ export class MessageReader {
   private wake: (() => void) | undefined
 
   /** `onHeld` is called when `heldBytes` may have changed. */
-  constructor(stream: ServerHttp2Stream, maxBytes: number, onHeld: () => void) {
+  constructor(stream: ServerHttp2Stream, pool: BlockPool, maxBytes: number, onHeld: () => void) {
+    this.pool = pool
     this.stream = stream
     this.maxBytes = maxBytes
     this.onHeld = onHeld
@@ -47,20 +52,19 @@ export class MessageReader {
   }
 
   /** Resolves with undefined when the client has closed its side. */
-  async next(): Promise<Uint8Array | undefined> {
+  async next(): Promise<PooledBytes | undefined> {
     while (!this.isComplete) {
       if (this.failure !== undefined) throw this.failure
       if (this.isEnded && this.target === this.head && this.filledBytes === 0) return undefined
       if (this.isEnded) throw malformed('the call ends in the middle of it')
       await new Promise<void>((resolve) => (this.wake = resolve))
     }
-    const { target, rest } = this
+    const { message, rest } = this
     this.reset()
     if (rest !== undefined) this.take(rest)
     if (this.rest === undefined) this.stream.resume()
     this.onHeld()
-    // Views on a Buffer take several times as long to make.
-    return new Uint8Array(target.buffer, target.byteOffset, target.length)
+    return message
   }
 
   close(): void {
@@ -72,7 +76,7 @@ export class MessageReader {
   private reset(): void {
     this.target = this.head
     this.filledBytes = 0
-    this.rest = undefined
+    this.rest = this.message = undefined
   }
 
   private take(chunk: Buffer): void {
@@ -100,6 +104,6 @@ export class MessageReader {
     } else if (sizeBytes > this.maxBytes) {
       const what = `the message has ${sizeBytes} bytes; the limit is ${this.maxBytes}`
       this.failure = new StreamBusError('MESSAGE_TOO_LARGE', what, { remedy: 'Send less in each message.' })
-    } else this.target = Buffer.allocUnsafe(sizeBytes)
+    } else this.target = (this.message = new PooledBytes(sizeBytes, this.pool)).bytes
   }
 }

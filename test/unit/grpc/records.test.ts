@@ -36,6 +36,21 @@ describe('gRPC', () => {
     expect(await grpc.read(topic)).to.deep.equal(records.map((record, offset) => ({ ...record, offset })))
   })
 
+  it('keeps the records of busy calls apart, although they reuse memory', async () => {
+    const roundTrip = async (letter: string) => {
+      const name = topic + letter
+      const valuesOf = (number: number) =>
+        Array.from({ length: number === 0 ? 8300 : 900 }, (_, at) => `${number}.${at}`.padEnd(at % 140, letter))
+      const appends = [0, 1, 2, 3].map((number) => ({
+        append: { number, partitionCount: 1, records: valuesOf(number).map((value) => ({ value })) },
+      }))
+      await grpc.ask('CreateTopic', { name, partitions: 1 })
+      await grpc.all('Produce', { open: { topic: name } }, ...appends)
+      expect((await grpc.values(name)).join() === [0, 1, 2, 3].flatMap(valuesOf).join(), letter).to.equal(true)
+    }
+    await Promise.all([...'abc'].map(roundTrip))
+  })
+
   it('stores appends once when they are sent again, also after the topic has grown', async () => {
     await create(2)
     const [{ opened }, { marks }, ...lost] = await grpc.all(

@@ -15,8 +15,8 @@ import {
   batchPrefixBytes,
 } from '#core/storage/log/record-batch.js'
 import { sizeOfVarint32, sizeOfVarint64, writeVarint32, writeVarint64 } from '#core/storage/log/varint.js'
-import type { SentPair, SentRecord } from './parse-records.js'
-import { copyRange, type Memory } from './protobuf.js'
+import { copyRange, type Memory, putVarint } from './protobuf.js'
+import { Pair, Row, type SentRecords, WideRow } from './sent-records.js'
 
 /** A record takes at most this much more in a batch than in its message. */
 export const recordGrowthBytes = 24
@@ -43,24 +43,49 @@ export class BatchWriter {
     return this.end - this.start
   }
 
-  add(record: SentRecord, nowMs: number): void {
-    const { headers } = record
+  add({ rows, wideRows, headers }: SentRecords, record: number, nowMs: number): void {
     const { bytes } = this.into
-    const timestampMs = record.timestampMs < 0 ? nowMs : record.timestampMs
+    const row = record * Row.fields
+    const sentMs = wideRows[record * WideRow.fields + WideRow.timestampMs]!
+    const timestampMs = sentMs < 0 ? nowMs : sentMs
     const index = this.recordCount++
     if (index === 0) this.firstMs = timestampMs
     if (timestampMs > this.latestMs) this.latestMs = timestampMs
     const deltaMs = timestampMs - this.firstMs
-    const headerCount = headers === undefined ? 0 : headers.length
+    const first = rows[row + Row.headersStart]!
+    const last = rows[row + Row.headersEnd]!
+    const headerCount = (last - first) / Pair.fields
+    if (headerCount === 0 && deltaMs === 0 && this.addShort(rows, row, index)) return
     let sizeBytes =
-      1 + sizeOfVarint64(deltaMs) + sizeOfVarint32(index) + pairBytes(record) + sizeOfVarint32(headerCount)
-    if (headers !== undefined) for (const header of headers) sizeBytes += pairBytes(header)
+      1 + sizeOfVarint64(deltaMs) + sizeOfVarint32(index) + pairBytes(rows, row) + sizeOfVarint32(headerCount)
+    for (let pair = first; pair < last; pair += Pair.fields) sizeBytes += pairBytes(headers, pair)
     let at = writeVarint32(bytes, this.end, sizeBytes)
     bytes[at++] = 0
     at = writeVarint32(bytes, writeVarint64(bytes, at, deltaMs), index)
-    at = writeVarint32(bytes, this.writePair(record, at), headerCount)
-    if (headers !== undefined) for (const header of headers) at = this.writePair(header, at)
+    at = writeVarint32(bytes, this.writePair(rows, row, at), headerCount)
+    for (let pair = first; pair < last; pair += Pair.fields) at = this.writePair(headers, pair, at)
     this.end = at
+  }
+
+  /** The usual record, a quarter faster. Returns false unless each of its numbers fits into two bytes. */
+  private addShort(rows: Int32Array, row: number, index: number): boolean {
+    const keyBytes = rows[row + Pair.keyBytes]!
+    const valueBytes = rows[row + Pair.valueBytes]!
+    if (keyBytes > 63 || valueBytes < 0 || valueBytes > 8000 || index > 8000) return false
+    const { from, into } = this
+    const { bytes } = into
+    const source = from.bytes
+    const numbersBytes = 4 + (index < 64 ? 1 : 2) + (valueBytes < 64 ? 1 : 2)
+    let at = putVarint(bytes, this.end, (numbersBytes + Math.max(0, keyBytes) + valueBytes) << 1)
+    bytes[at] = bytes[at + 1] = 0
+    at = putVarint(bytes, at + 2, index << 1)
+    bytes[at++] = keyBytes < 0 ? 1 : keyBytes << 1
+    for (let end = rows[row + Pair.keyEnd]!, next = end - keyBytes; next < end; ) bytes[at++] = source[next++]!
+    const valueEnd = rows[row + Pair.valueEnd]!
+    at = copyRange(from, valueEnd - valueBytes, valueEnd, into, putVarint(bytes, at, valueBytes << 1))
+    bytes[at] = 0
+    this.end = at + 1
+    return true
   }
 
   finish({ producerId, producerEpoch, isTransactional }: ProducerIdentity, baseSequence: number): Uint8Array {
@@ -83,13 +108,18 @@ export class BatchWriter {
     return bytes.subarray(start, end)
   }
 
-  private writePair({ keyEnd, keyBytes, valueEnd, valueBytes }: SentPair, start: number): number {
-    const { from, into } = this
-    const at = copyRange(from, keyEnd - keyBytes, keyEnd, into, writeVarint32(into.bytes, start, keyBytes))
-    return copyRange(from, valueEnd - valueBytes, valueEnd, into, writeVarint32(into.bytes, at, valueBytes))
+  private writePair(table: Int32Array, pair: number, start: number): number {
+    const at = this.writeField(table[pair + Pair.keyEnd]!, table[pair + Pair.keyBytes]!, start)
+    return this.writeField(table[pair + Pair.valueEnd]!, table[pair + Pair.valueBytes]!, at)
+  }
+
+  private writeField(end: number, sizeBytes: number, at: number): number {
+    return copyRange(this.from, end - sizeBytes, end, this.into, writeVarint32(this.into.bytes, at, sizeBytes))
   }
 }
 
-function pairBytes({ keyBytes, valueBytes }: SentPair): number {
+function pairBytes(table: Int32Array, pair: number): number {
+  const keyBytes = table[pair + Pair.keyBytes]!
+  const valueBytes = table[pair + Pair.valueBytes]!
   return sizeOfVarint32(keyBytes) + Math.max(0, keyBytes) + sizeOfVarint32(valueBytes) + Math.max(0, valueBytes)
 }

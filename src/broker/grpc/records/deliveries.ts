@@ -16,6 +16,7 @@ import { unsubscribe } from '#core/frontend/operations/unsubscribe.js'
 import type { Subscription } from '#core/frontend/reads/subscriptions.js'
 import { RecordBatchView, type RecordReader } from '#core/storage/log/record-batch.js'
 import type { GrpcCall } from '../grpc-call.js'
+import { PooledBytes } from '../pooled-bytes.js'
 import { openBatch } from './open-batch.js'
 import { memoryOf } from './protobuf.js'
 import { DeliveryWriter, type SentBack } from './write-records.js'
@@ -50,7 +51,7 @@ interface Following {
 
 interface Chunk {
   readonly from: Following
-  readonly bytes: Uint8Array
+  readonly memory: PooledBytes
 }
 
 /** Subscriptions pause while this much is queued. It is also the most that one of them delivers at once. */
@@ -79,7 +80,7 @@ export class Deliveries implements Receiver {
     const { call, queue } = this
     // Only a stalled queue counts, because many readers that are merely catching up must not cut each other off.
     const isStalled = call.isFull && queue[0] === this.reviewed
-    const stalledBytes = isStalled ? queue.reduce((sum, { bytes }) => sum + bytes.length, 0) : 0
+    const stalledBytes = isStalled ? queue.reduce((sum, { memory }) => sum + memory.bytes.length, 0) : 0
     call.keep(stalledBytes - this.countedBytes)
     this.countedBytes = stalledBytes
     this.reviewed = queue[0]
@@ -155,8 +156,9 @@ export class Deliveries implements Receiver {
     this.queuedBytes += end - start
     this.wasFull ||= !this.hasSpace()
     this.setCredit(from, subscription)
-    if (this.queue.push({ from, bytes: new Uint8Array(block.bytes.subarray(start, end)) }) === 1)
-      this.call.attempt(() => this.sendAll())
+    const memory = new PooledBytes(end - start, this.call.services.context.router.blocks)
+    memory.bytes.set(block.bytes.subarray(start, end))
+    if (this.queue.push({ from, memory }) === 1) this.call.attempt(() => this.sendAll())
   }
 
   endSubscription(subscription: Subscription, code: number): void {
@@ -198,12 +200,14 @@ export class Deliveries implements Receiver {
 
   private async sendAll(): Promise<void> {
     while (this.queue.length > 0) {
-      const { from, bytes } = this.queue[0]!
+      const { from, memory } = this.queue[0]!
+      const { bytes } = memory
       await this.call.drained()
       // The next fetch runs while this chunk is transcoded.
       this.queuedBytes -= bytes.length
       this.resumeSome()
       await this.sendChunk(from, bytes)
+      memory.recycle()
       from.queuedBytes -= bytes.length
       if (from.subscription?.creditBytes === 0) this.resume(from.feed)
       this.queue.shift()
@@ -215,7 +219,8 @@ export class Deliveries implements Receiver {
     const { feed } = from
     const where = `${feed.topic.name}-${feed.partition}`
     const batch = new RecordBatchView()
-    let writer = new DeliveryWriter(2 * bytes.length)
+    const { blocks } = call.services.context.router
+    let writer = new DeliveryWriter(2 * bytes.length, blocks)
     let { nextOffset } = feed
     for (let at = 0, count = 0; at < bytes.length && this.isWanted(from); at += batch.sizeBytes) {
       if (count++ % batchesPerLook === 0) await call.formats.turn(call, at === 0 ? bytes.length : 0)
@@ -232,7 +237,7 @@ export class Deliveries implements Receiver {
         this.send(from, writer, reader!.offset)
         await call.drained()
         await call.formats.turn(call)
-        writer = new DeliveryWriter(2 * (bytes.length - at) + unpackedBytes)
+        writer = new DeliveryWriter(2 * (bytes.length - at) + unpackedBytes, blocks)
       }
       call.keep(-unpackedBytes)
       nextOffset = Math.min(batch.lastOffset + 1, feed.untilOffset)
@@ -250,7 +255,7 @@ export class Deliveries implements Receiver {
       throw new StreamBusError('MESSAGE_TOO_LARGE', what, { remedy: 'Read it with a Kafka client, or skip it.' })
     }
     feed.nextOffset = nextOffset
-    this.call.write(message)
+    this.call.write(message, writer.memory)
     feed.sent(message.length)
   }
 }

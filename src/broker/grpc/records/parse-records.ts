@@ -6,27 +6,12 @@ import { decodeUtf8, isUtf8 } from '#core/base/bytes/utf8.js'
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import { invalid } from '#core/frontend/validation/problem.js'
 import { bytesTag, malformed, ProtobufReader, tooMany, varintTag } from './protobuf.js'
-
-/** Where a key and a value end in the message, and their lengths. -1 means null. */
-export interface SentPair {
-  keyEnd: number
-  keyBytes: number
-  valueEnd: number
-  valueBytes: number
-}
-
-export interface SentRecord extends SentPair {
-  headers: SentPair[] | undefined
-  /** -1 if absent, as is `partition`. */
-  timestampMs: number
-  partition: number
-  readonly sizeBytes: number
-}
+import { newRecords, Pair, Row, type SentRecords, WideRow } from './sent-records.js'
 
 export interface Append {
   number: number
   partitionCount: number
-  readonly records: SentRecord[]
+  readonly records: SentRecords
   /** See refusals.ts. */
   skips?: number[]
   /** Whether its client can send it again without a bad record. */
@@ -35,10 +20,10 @@ export interface Append {
 
 const maxUint32 = 0xffff_ffff
 
-export function parseSend(bytes: Uint8Array): { topic: string; records: SentRecord[] } {
+export function parseSend(bytes: Uint8Array): { topic: string; records: SentRecords } {
   const reader = new ProtobufReader(bytes, fixedLimits.grpcRecordFields)
   const end = bytes.length
-  const records: SentRecord[] = []
+  const records = newRecords()
   let [topicBytes, topicEnd] = [0, 0]
   while (reader.at < end) {
     const tag = reader.tag(end)
@@ -57,7 +42,12 @@ export function parseAppend(bytes: Uint8Array): Append | undefined {
     const tag = reader.tag(bytes.length)
     if (tag === bytesTag(1)) throw invalid('`open` came twice; use a call of its own for each topic')
     if (tag !== bytesTag(2)) reader.skipUnknown(tag, bytes.length, 2)
-    else mergeAppend((append ??= { number: 0, partitionCount: 0, records: [] }), reader, reader.fieldEnd(bytes.length))
+    else
+      mergeAppend(
+        (append ??= { number: 0, partitionCount: 0, records: newRecords() }),
+        reader,
+        reader.fieldEnd(bytes.length),
+      )
   }
   return append
 }
@@ -80,35 +70,35 @@ function addSkip(append: Append, reader: ProtobufReader, end: number): void {
   if (count > fixedLimits.grpcRecords) throw tooMany('skips', fixedLimits.grpcRecords)
 }
 
-function addRecord(records: SentRecord[], reader: ProtobufReader, end: number): void {
-  const sizeBytes = end - reader.at
-  const record: SentRecord = {
-    keyEnd: 0,
-    keyBytes: -1,
-    valueEnd: 0,
-    valueBytes: -1,
-    headers: undefined,
-    timestampMs: -1,
-    partition: -1,
-    sizeBytes,
-  }
-  if (records.push(record) > fixedLimits.grpcRecords) throw tooMany('records', fixedLimits.grpcRecords)
+function addRecord(records: SentRecords, reader: ProtobufReader, end: number): void {
+  if (records.length === fixedLimits.grpcRecords) throw tooMany('records', fixedLimits.grpcRecords)
+  const index = records.add()
+  const { rows, wideRows } = records
+  const row = index * Row.fields
+  const wideRow = index * WideRow.fields
+  rows[row + Pair.keyBytes] = rows[row + Pair.valueBytes] = -1
+  rows[row + Row.sizeBytes] = end - reader.at
+  rows[row + Row.headersStart] = records.headersEnd
+  wideRows[wideRow + WideRow.timestampMs] = wideRows[wideRow + WideRow.partition] = -1
   while (reader.at < end) {
     const tag = reader.tag(end)
     if (tag === bytesTag(1)) {
-      record.keyBytes = reader.pass(end)
-      record.keyEnd = reader.at
+      rows[row + Pair.keyBytes] = reader.pass(end)
+      rows[row + Pair.keyEnd] = reader.at
     } else if (tag === bytesTag(2)) {
-      record.valueBytes = reader.pass(end)
-      record.valueEnd = reader.at
-    } else if (tag === bytesTag(3)) (record.headers ??= []).push(readHeader(reader, reader.fieldEnd(end)))
-    else if (tag === varintTag(4)) record.timestampMs = readNumber(reader, end, 'timestamp_ms', Number.MAX_SAFE_INTEGER)
-    else if (tag === varintTag(6)) record.partition = readNumber(reader, end, 'partition', maxUint32)
+      rows[row + Pair.valueBytes] = reader.pass(end)
+      rows[row + Pair.valueEnd] = reader.at
+    } else if (tag === bytesTag(3)) addHeader(records, reader, reader.fieldEnd(end))
+    else if (tag === varintTag(4))
+      wideRows[wideRow + WideRow.timestampMs] = readNumber(reader, end, 'timestamp_ms', Number.MAX_SAFE_INTEGER)
+    else if (tag === varintTag(6))
+      wideRows[wideRow + WideRow.partition] = readNumber(reader, end, 'partition', maxUint32)
     // A program may pass on a record that it has read, with its offset and origin.
     else if (tag === varintTag(5)) reader.varint(end)
     else if (tag === bytesTag(7)) skipOrigin(reader, reader.fieldEnd(end))
     else reader.skipUnknown(tag, end, 7)
   }
+  rows[row + Row.headersEnd] = records.headersEnd
 }
 
 function skipOrigin(reader: ProtobufReader, end: number): void {
@@ -120,19 +110,21 @@ function skipOrigin(reader: ProtobufReader, end: number): void {
   }
 }
 
-function readHeader(reader: ProtobufReader, end: number): SentPair {
-  const header = { keyEnd: 0, keyBytes: 0, valueEnd: 0, valueBytes: -1 }
+function addHeader(records: SentRecords, reader: ProtobufReader, end: number): void {
+  const pair = records.addHeader()
+  const { headers } = records
+  headers[pair + Pair.keyBytes] = 0
+  headers[pair + Pair.valueBytes] = -1
   while (reader.at < end) {
     const tag = reader.tag(end)
     if (tag === bytesTag(1)) {
-      header.keyBytes = passText(reader, end, "a header's key")
-      header.keyEnd = reader.at
+      headers[pair + Pair.keyBytes] = passText(reader, end, "a header's key")
+      headers[pair + Pair.keyEnd] = reader.at
     } else if (tag === bytesTag(2)) {
-      header.valueBytes = reader.pass(end)
-      header.valueEnd = reader.at
+      headers[pair + Pair.valueBytes] = reader.pass(end)
+      headers[pair + Pair.valueEnd] = reader.at
     } else reader.skipUnknown(tag, end, 2)
   }
-  return header
 }
 
 function passText(reader: ProtobufReader, end: number, name: string): number {

@@ -69,6 +69,13 @@ export class ProtobufReader {
 
   tag(end: number): number {
     this.count(1)
+    const byte = this.at < end ? this.bytes[this.at]! : 0
+    if (byte < 8 || byte > 127) return this.longTag(end)
+    this.at++
+    return byte
+  }
+
+  private longTag(end: number): number {
     const start = this.at
     const tag = this.varint(end)
     if (tag < 8 || tag > 0xffff_ffff || this.at - start > 5) throw malformed(`byte ${start} is not a field's tag`)
@@ -121,7 +128,11 @@ export class ProtobufReader {
 
   private after(sizeBytes: number, end: number): number {
     if (sizeBytes <= end - this.at) return (this.at + sizeBytes) | 0
-    throw malformed(`the field at byte ${this.at} has ${sizeBytes} bytes, but only ${end - this.at} are left`)
+    throw this.tooShort(sizeBytes, end)
+  }
+
+  private tooShort(sizeBytes: number, end: number): StreamBusError {
+    return malformed(`the field at byte ${this.at} has ${sizeBytes} bytes, but only ${end - this.at} are left`)
   }
 }
 
@@ -131,8 +142,22 @@ export function wrongType(tag: number): StreamBusError {
 
 export function varintBytes(value: number): number {
   if (value < 128) return value < 0 ? 10 : 1
-  const bits = value < 2 ** 32 ? 32 - Math.clz32(value) : 64 - Math.clz32(value / 2 ** 32)
-  return ((bits + 6) / 7) | 0
+  return value < 16_384 ? 2 : longVarintBytes(value)
+}
+
+function longVarintBytes(value: number): number {
+  let sizeBytes = 3
+  for (let limit = 2 ** 21; value >= limit; limit *= 128) sizeBytes++
+  return sizeBytes
+}
+
+/** Writes a number from 0 to 2^31 - 1, and returns the position after it. */
+export function putVarint(bytes: Uint8Array, position: number, value: number): number {
+  let at = position
+  let rest = value
+  for (; rest > 127; rest >>= 7) bytes[at++] = rest | 128
+  bytes[at] = rest
+  return at + 1
 }
 
 /** The size of a field with this much content, and a number below 16. */
@@ -145,8 +170,8 @@ export class ProtobufWriter {
   memory: Memory
   at = 0
 
-  constructor(sizeBytes: number) {
-    this.memory = memoryOf(Buffer.allocUnsafe(sizeBytes))
+  constructor(bytes: Uint8Array) {
+    this.memory = memoryOf(bytes)
   }
 
   reserve(sizeBytes: number): void {
@@ -168,6 +193,15 @@ export class ProtobufWriter {
     for (; rest > 127; rest >>= 7) bytes[at++] = rest | 128
     bytes[at] = rest
     this.at = at + 1
+  }
+
+  packed(values: readonly number[]): void {
+    const { bytes } = this.memory
+    for (let index = 0; index < values.length; index++) {
+      const value = values[index]!
+      if (value >= 0 && value < 2 ** 31) this.at = putVarint(bytes, this.at, value | 0)
+      else this.varint(value)
+    }
   }
 
   /** Writes a number, or the length of a field whose content follows. */

@@ -17,6 +17,7 @@ import { BatchWriter, recordGrowthBytes } from './batch-writer.js'
 import { memoryOf } from './protobuf.js'
 import type { Append } from './parse-records.js'
 import { skippedBy } from './refusals.js'
+import { Pair, recycleRecords, Row } from './sent-records.js'
 import type { Places } from './write-records.js'
 
 export interface SplitBatch {
@@ -44,23 +45,27 @@ export class SplitRecords {
   private readonly partitions: number[]
   private readonly skipped: ReadonlyMap<number, boolean> | undefined
 
-  /** Throws before anything is stored. */
+  /** Throws before anything is stored. Afterwards, the message and its records are no longer valid. */
   constructor(call: GrpcCall, topic: TopicImage, message: Uint8Array, append: Append) {
     const { number, partitionCount, records, skips } = append
     const skipped = (this.skipped = skips && skippedBy(skips))
     const { loop, router } = call.services.context
     const sizes: number[] = []
     const used: number[] = []
-    this.partitions = records.map(({ keyEnd, keyBytes, partition: named, sizeBytes }) => {
+    const partitions = (this.partitions = new Array<number>(records.length))
+    for (let record = 0; record < records.length; record++) {
+      const keyEnd = records.rows[record * Row.fields + Pair.keyEnd]!
+      const keyBytes = records.rows[record * Row.fields + Pair.keyBytes]!
+      const named = records.partitionOf(record)
       const hash = keyBytes < 0 ? number : murmur2(message, keyEnd - keyBytes, keyEnd) & 0x7fff_ffff
       const partition = named >= 0 ? named : hash % partitionCount
       // This throws the usual error for a missing partition.
       if (partition >= topic.partitions.length) call.services.partitionNamed(call, topic.name, partition)
       const index = partition | 0
       if (sizes[index] === undefined) used.push(index)
-      sizes[index] = (sizes[index] ?? batchHeaderBytes) + sizeBytes + recordGrowthBytes
-      return index
-    })
+      sizes[index] = (sizes[index] ?? batchHeaderBytes) + records.sizeOf(record) + recordGrowthBytes
+      partitions[record] = index
+    }
     this.block = router.blocks.take(used.reduce((sum, partition) => sum + sizes[partition]!, 0))
     const [from, into] = [memoryOf(message), memoryOf(this.block.bytes)]
     const builders: BatchWriter[] = []
@@ -80,11 +85,13 @@ export class SplitRecords {
       })
     }
     const nowMs = trueTimeOr(loop.timeMs())
-    if (skipped === undefined) this.partitions.forEach((one, index) => builders[one]!.add(records[index]!, nowMs))
+    if (skipped === undefined) this.partitions.forEach((one, index) => builders[one]!.add(records, index, nowMs))
     else this.addUnskipped(records, skipped, nowMs)
     for (const batch of this.batches) {
       if (batch.builder.sizeBytes > maxMessageBytesOf(topic)) this.refuseTooLarge(topic, batch, append)
     }
+    recycleRecords(records)
+    call.recycleMessage()
   }
 
   /** A client sends a large record alone, unless the topic's limit has just been lowered. */
@@ -92,7 +99,7 @@ export class SplitRecords {
     const limit = maxMessageBytesOf(topic)
     const error = tooLarge(topic, batch, limit)
     const large = this.indexesIn(batch.partition).flatMap((at, index) => {
-      const sizeBytes = batchHeaderBytes + records[at]!.sizeBytes
+      const sizeBytes = batchHeaderBytes + records.sizeOf(at)
       return sizeBytes > limit ? { index, message: `the record has ${sizeBytes} bytes; the limit is ${limit}` } : []
     })
     if (!canResend || records.length === 1 || large.length === 0) throw error
@@ -104,7 +111,7 @@ export class SplitRecords {
     const batches = new Map(this.batches.map((batch) => [batch.partition, batch]))
     this.partitions.forEach((partition, index) => {
       const batch = batches.get(partition)!
-      if (!skipped.has(index)) batch.builder.add(records[index]!, nowMs)
+      if (!skipped.has(index)) batch.builder.add(records, index, nowMs)
       else if (skipped.get(index)) batch.gapCount++
     })
     for (const batch of this.batches) batch.isSettled = batch.builder.recordCount === 0

@@ -2,11 +2,23 @@
  * Writes the responses that grow with the number of records: deliveries, and the places of stored records.
  * Runs on: main. Touches: nothing. `npm run fuzz -- grpc` compares it with the protobuf library.
  */
+import type { BlockPool } from '#core/base/bytes/block-pool.js'
 import { encodeUtf8, isUtf8, textOfUtf8 } from '#core/base/bytes/utf8.js'
 import type { RecordReader } from '#core/storage/log/record-batch.js'
 import { VarintCursor } from '#core/storage/log/varint.js'
 import { messageHeadBytes } from '../message-reader.js'
-import { bytesTag, fieldBytes, type Memory, memoryOf, ProtobufWriter, varintBytes, varintTag } from './protobuf.js'
+import { PooledBytes } from '../pooled-bytes.js'
+import {
+  bytesTag,
+  copyRange,
+  fieldBytes,
+  type Memory,
+  memoryOf,
+  ProtobufWriter,
+  putVarint,
+  varintBytes,
+  varintTag,
+} from './protobuf.js'
 
 export const deliveryBytes = 256 * 1024
 /** Space for the message's head, and for the tag and length of its one field. */
@@ -30,15 +42,50 @@ export interface DeliveryFacts {
 }
 
 export class DeliveryWriter {
+  readonly memory: PooledBytes
   private readonly writer: ProtobufWriter
 
-  constructor(expectedBytes: number) {
-    this.writer = new ProtobufWriter(Math.min(expectedBytes, deliveryBytes) + frontBytes + backBytes)
+  constructor(expectedBytes: number, pool?: BlockPool) {
+    this.memory = new PooledBytes(Math.min(expectedBytes, deliveryBytes) + frontBytes + backBytes, pool)
+    this.writer = new ProtobufWriter(this.memory.bytes)
     this.writer.at = frontBytes
   }
 
   /** Adds the reader's current record, which lies in `from`. Returns false if the delivery is too full for it. */
   add(record: RecordReader, from: Memory, sentBack?: SentBack): boolean {
+    return (sentBack === undefined && this.addShort(record, from)) || this.addAny(record, from, sentBack)
+  }
+
+  /** The usual record, a quarter faster. Returns false for any other, and near the end of the memory. */
+  private addShort(record: RecordReader, from: Memory): boolean {
+    const { writer } = this
+    const { keyStart, keyEnd, valueStart, valueEnd, offset, timestamp } = record
+    const { memory } = writer
+    const { bytes } = memory
+    const keyBytes = keyStart < 0 ? 0 : 2 + keyEnd - keyStart
+    // A time from 1971 to 2109 takes six bytes.
+    if (record.headerCount > 0 || valueStart < 0 || keyBytes > 64 || timestamp < 2 ** 35 || timestamp >= 2 ** 42)
+      return false
+    const sizeBytes = keyBytes + fieldBytes(valueEnd - valueStart) + 8 + varintBytes(offset)
+    let { at } = writer
+    if (at + 6 + sizeBytes + backBytes > Math.min(bytes.length, deliveryBytes)) return false
+    bytes[at] = bytesTag(2)
+    at = putVarint(bytes, at + 1, sizeBytes)
+    if (keyBytes > 0) {
+      bytes[at++] = bytesTag(1)
+      bytes[at++] = keyBytes - 2
+      for (let next = keyStart, source = from.bytes; next < keyEnd; ) bytes[at++] = source[next++]!
+    }
+    bytes[at] = bytesTag(2)
+    at = copyRange(from, valueStart, valueEnd, memory, putVarint(bytes, at + 1, valueEnd - valueStart))
+    bytes[at++] = varintTag(4)
+    for (let shift = 0, low = timestamp | 0; shift < 28; shift += 7) bytes[at++] = (low >> shift) | 128
+    writer.at = putVarint(bytes, at, (timestamp / 2 ** 28) | 0)
+    writer.field(varintTag(5), offset)
+    return true
+  }
+
+  private addAny(record: RecordReader, from: Memory, sentBack: SentBack | undefined): boolean {
     const { writer } = this
     const { keyStart, keyEnd, valueStart, valueEnd, offset } = record
     const timestampMs = sentBack?.timestampMs ?? record.timestamp
@@ -116,15 +163,15 @@ export interface ProduceNews {
 export function appendedMessage(number: number, { partitions, offsets }: Places, news: ProduceNews): Uint8Array {
   const [partitionsBytes, offsetsBytes] = [packedBytes(partitions), packedBytes(offsets)]
   const placesBytes = fieldBytes(partitionsBytes) + fieldBytes(offsetsBytes)
-  const writer = new ProtobufWriter(frontBytes + placesBytes + 20 * news.marks.size + backBytes)
+  const writer = new ProtobufWriter(Buffer.allocUnsafe(frontBytes + placesBytes + 20 * news.marks.size + backBytes))
   writer.at = messageHeadBytes
   writer.field(bytesTag(2), 1 + varintBytes(number) + fieldBytes(placesBytes))
   writer.field(varintTag(1), number)
   writer.field(bytesTag(2), placesBytes)
   writer.field(bytesTag(1), partitionsBytes)
-  for (const partition of partitions) writer.varint(partition)
+  writer.packed(partitions)
   writer.field(bytesTag(2), offsetsBytes)
-  for (const offset of offsets) writer.varint(offset)
+  writer.packed(offsets)
   for (const [partitionId, mark] of news.marks) {
     writer.field(bytesTag(3), 2 + varintBytes(partitionId) + varintBytes(mark))
     writer.field(varintTag(1), partitionId)
@@ -136,7 +183,9 @@ export function appendedMessage(number: number, { partitions, offsets }: Places,
 }
 
 function packedBytes(numbers: readonly number[]): number {
-  return numbers.reduce((sum, number) => sum + varintBytes(number), 0)
+  let sizeBytes = 0
+  for (let index = 0; index < numbers.length; index++) sizeBytes += varintBytes(numbers[index]!)
+  return sizeBytes
 }
 
 function framed({ bytes, view }: Memory, start: number, end: number): Uint8Array {
