@@ -13,7 +13,7 @@ import { defineBenchmark, definePart, type Places, placesOnly, type Row } from '
 import { count } from '../runner/options.js'
 import { installedProject } from '../support/installed-project.js'
 import { followedBy } from '../support/followed-by.js'
-import { appends, cold, readers } from './parts.js'
+import { appends, audience, cold, readers } from './parts.js'
 
 type Servers = ReadonlyMap<string, ServerProcess>
 
@@ -57,6 +57,14 @@ export const benchmark = defineBenchmark({
       measure: async (places, { subject }) =>
         followedBy(readers(await start(places, subject), given.readers, 3 * given.seconds), endAll),
     }
+    const shared: Row<Places> = {
+      id: 'audience',
+      title: `${countText(given.readers)} live readers of one stream`,
+      subjects: ['streambus', 'streambus-ws'],
+      figures: { lastMs: { title: 'append to the last delivery, ms' }, cpuUs: { title: 'server CPU, µs a delivery' } },
+      measure: async (places, { subject }) =>
+        followedBy(audience(await start(places, subject), given.readers, given.seconds), endAll),
+    }
     const restarted: Row<Places> = {
       id: 'cold',
       title: `${countText(given.streams)} streams`,
@@ -72,7 +80,7 @@ export const benchmark = defineBenchmark({
       aims: [{ figure: 'coldP99Ms', atMost: 10 }],
       measure: async (places, { subject }) => followedBy(cold(await start(places, subject), given.streams), endAll),
     }
-    return { subjects: names, parts: [appending, definePart({ start: placesOnly, rows: [live, restarted] })] }
+    return { subjects: names, parts: [appending, definePart({ start: placesOnly, rows: [live, shared, restarted] })] }
   },
 })
 

@@ -6,6 +6,7 @@ import { latencyOf } from '#src/tools/bench/statistics.js'
 import { pause } from '../support/processes.js'
 import type { ServerProcess } from '../support/server-process.js'
 import type { Figures } from '../runner/benchmark.js'
+import { until } from '../support/until.js'
 import { Line, spread } from './line.js'
 
 const valueBytes = 100
@@ -56,6 +57,35 @@ export async function readers(server: ServerProcess, count: number, seconds: num
   for (const line of lines) line.close()
   const { p50Ms, p99Ms } = latencyOf(times)
   return { readerKB, undelivered: sent - times.length, ...(times.length > 0 && { liveP50Ms: p50Ms, liveP99Ms: p99Ms }) }
+}
+
+/** All readers follow one stream. Each append waits until all have got the one before. */
+export async function audience(server: ServerProcess, count: number, seconds: number): Promise<Figures> {
+  await create(server, 'show', 1, '')
+  const lines: Line[] = []
+  let [missingCount, lastMs] = [0, 0]
+  const onText = (text: string): void => {
+    if (text.includes('@') && --missingCount === 0) lastMs = performance.now()
+  }
+  while (lines.length < count) {
+    lines.push(await Line.open(server.address))
+    await lines.at(-1)!.follow('show/0', onText)
+  }
+  const writer = await Line.open(server.address)
+  const deliver = async (): Promise<Figures> => {
+    const [times, cpuSeconds] = [[] as number[], server.cpuSeconds()]
+    for (const endMs = performance.now() + 1000 * seconds; performance.now() < endMs; ) {
+      const startMs = performance.now()
+      missingCount = count
+      await writer.require(204, 'POST', 'show/0', '@'.padEnd(valueBytes, 'x'))
+      await until('all readers have the append', async () => missingCount === 0, 5)
+      times.push(lastMs - startMs)
+    }
+    return { lastMs: latencyOf(times).p50Ms, cpuUs: (1e6 * (server.cpuSeconds() - cpuSeconds)) / times.length / count }
+  }
+  // The first run warms the server up.
+  await deliver()
+  return deliver().finally(() => [writer, ...lines].forEach((line) => line.close()))
 }
 
 /** Returns how many appends were due. Gives up on a server that is half as fast or less. */

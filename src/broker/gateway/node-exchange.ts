@@ -14,6 +14,17 @@ import { announcesBody, hasNoLength, lingerMs } from './transport.js'
 export type NodeRequest = IncomingMessage | Http2ServerRequest
 export type NodeResponse = ServerResponse | Http2ServerResponse
 
+/** Even with three bytes for each character, this stays below a socket's high-water mark. */
+const maxEventLength = 4096
+
+/** The readers of one stream get the same text one after another. */
+let last = { text: '', chunk: Buffer.alloc(0) }
+
+function chunkOf(text: string): Buffer {
+  if (text !== last.text) last = { text, chunk: Buffer.from(`${Buffer.byteLength(text).toString(16)}\r\n${text}\r\n`) }
+  return last.chunk
+}
+
 export function headerIn(headers: IncomingHttpHeaders, name: string): string | undefined {
   return (name === 'host' ? (headers[':authority'] ?? headers.host) : headers[name])?.toString()
 }
@@ -89,7 +100,16 @@ export class NodeExchange implements Exchange {
   }
 
   write(piece: Content): boolean {
-    return this.isOver || this.output.write(piece)
+    const { response } = this
+    if (this.isOver) return true
+    const isEvent = typeof piece === 'string' && piece !== '' && piece.length <= maxEventLength
+    const socket =
+      isEvent && !('stream' in response) && response.chunkedEncoding && !response.writableEnded && response.socket
+    // The response makes four writes of a chunk, and keeps them until the tick ends. It takes over once the socket is
+    // behind, because it reports when that has drained.
+    if (!socket || !socket.writable || socket.writableLength > 0) return this.output.write(piece)
+    socket.write(chunkOf(piece))
+    return true
   }
 
   end(): void {

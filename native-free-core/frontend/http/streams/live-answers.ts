@@ -16,6 +16,17 @@ import { cursorOf } from './stream-headers.js'
 export type ChunkWriter = (chunk: StreamChunk) => void | Promise<void>
 
 const carriageReturn = 13
+const maxSharedLength = 64 * 1024
+
+/** The readers at the end of a stream get the same parts one after another, so their events are formatted once. */
+let shared:
+  | { readonly chunk: StreamChunk; readonly isText: boolean; readonly cursor: string; readonly text: string }
+  | undefined
+
+function sharedEvents({ parts, state, from }: StreamChunk, isText: boolean, cursor: string): string | undefined {
+  const isSame = shared?.chunk.parts === parts && shared.chunk.state === state && shared.chunk.from === from
+  return isSame && shared!.isText === isText && shared!.cursor === cursor ? shared!.text : undefined
+}
 
 /** JSON messages become lines, because an array that is still open can't be parsed. */
 export function bodyWriter(call: Call): ChunkWriter {
@@ -39,6 +50,10 @@ export function eventWriter(call: Call): ChunkWriter {
     const hasAll = isText === undefined && isEnd(chunk) && chunk.from === chunk.to
     if (hasAll && call.header('last-event-id')) return call.answer(204)
     isText ??= beginEvents(call, chunk.state.contentType)
+    const cursor = cursorOf(call)
+    const mayShare = held === undefined && !isEnd(chunk)
+    const known = mayShare ? sharedEvents(chunk, isText, cursor) : undefined
+    if (known !== undefined) return call.write(known)
     const bytes = held === undefined ? bodyOf(chunk) : joined([held, ...chunk.parts])
     const end = isText && !isEnd(chunk) ? endOfWholeCharacters(bytes) : bytes.length
     const hasData = end > 0 && (held !== undefined || chunk.to > chunk.from)
@@ -46,7 +61,10 @@ export function eventWriter(call: Call): ChunkWriter {
     const offset = offsetOf(chunk.state, chunk.to - (held?.length ?? 0))
     const data = !hasData ? '' : isText ? textOfUtf8(bytes, 0, end) : encodeBase64(bytes)
     const finish = (event = ''): void => {
-      call.write(event + sseEvent('control', controlOf(call, chunk, offset), hasData ? undefined : offset))
+      const text = event + sseEvent('control', controlOf(chunk, offset, cursor), hasData ? undefined : offset)
+      const isWhole = mayShare && event !== '' && held === undefined
+      if (isWhole && text.length <= maxSharedLength) shared = { chunk, isText: isText!, cursor, text }
+      call.write(text)
       if (isEnd(chunk)) call.end()
     }
     if (!hasData) return finish()
@@ -65,8 +83,8 @@ function beginEvents(call: Call, contentType: string): boolean {
   return isText
 }
 
-function controlOf(call: Call, chunk: StreamChunk, offset: string): string {
-  const future = isEnd(chunk) ? '"streamClosed":true' : `"streamCursor":"${cursorOf(call)}"`
+function controlOf(chunk: StreamChunk, offset: string, cursor: string): string {
+  const future = isEnd(chunk) ? '"streamClosed":true' : `"streamCursor":"${cursor}"`
   return `{"streamNextOffset":"${offset}",${future}${isUpToDate(chunk) ? ',"upToDate":true' : ''}}`
 }
 
