@@ -6,14 +6,15 @@
 import { randomBytes } from 'node:crypto'
 import type { Socket } from 'node:net'
 import { peerLimits } from '#core/base/config/peer-limits.js'
-import { type DuplicateDescriptor, loadDuplicateDescriptor } from '../shared/duplicate-descriptor.js'
+import { descriptorOf, type DuplicateDescriptor, loadDuplicateDescriptor } from '../shared/duplicate-descriptor.js'
 
 /** A connection that stays silent for longer is served as usual, with the usual limits. */
 const firstBytesMs = 1000
 
 export class LinkArrivals {
   private readonly expected = new Map<string, (descriptor: number) => void>()
-  private readonly held = new Set<Socket>()
+  /** Oldest first, each with the function that serves it. */
+  private readonly held = new Map<Socket, () => void>()
   private duplicate: DuplicateDescriptor | false | undefined
 
   /** Returns the tag, which works once, or undefined without libc. `onArrival` must close the descriptor. */
@@ -29,7 +30,9 @@ export class LinkArrivals {
   /** Calls `serve` unless the socket is a link, or closes first. */
   sort(socket: Socket, serve: () => void): void {
     const { held } = this
-    if (this.expected.size === 0 || held.size >= peerLimits.pendingConnectionsPerAddress) return serve()
+    if (this.expected.size === 0) return serve()
+    // Silent connections must not keep a link out.
+    if (held.size >= peerLimits.pendingConnectionsPerAddress) held.values().next().value!()
     const drop = (): void => void socket.destroy()
     const decide = (chunk?: Buffer): void => {
       clearTimeout(timer)
@@ -44,19 +47,18 @@ export class LinkArrivals {
     }
     const timer = setTimeout(decide, firstBytesMs).unref()
     socket.once('close', () => held.delete(socket))
-    held.add(socket.on('data', decide).on('error', drop))
+    held.set(socket.on('data', decide).on('error', drop), decide)
   }
 
   close(): void {
-    for (const socket of this.held) socket.destroy()
+    for (const socket of this.held.keys()) socket.destroy()
   }
 
   private handOver(socket: Socket, tag: string): boolean {
     const onArrival = this.expected.get(tag)
     if (onArrival === undefined || !this.duplicate) return false
     this.expected.delete(tag)
-    // Node.js has no public way to read the descriptor.
-    const descriptor = this.duplicate((socket as unknown as Record<'_handle', { readonly fd: number }>)['_handle'].fd)
+    const descriptor = this.duplicate(descriptorOf(socket))
     if (descriptor >= 0) onArrival(descriptor)
     return true
   }

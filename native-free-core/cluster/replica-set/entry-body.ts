@@ -88,17 +88,25 @@ export interface ChangeVisitor {
 }
 
 export function readChanges(body: Uint8Array, visitor: ChangeVisitor): void {
-  for (const reader = new ByteReader(body); reader.remainingBytes > 0; ) {
-    const type = reader.u8()
-    const partitionId = reader.u32()
-    const payload = reader.blob()
-    if (type === ChangeType.append) visitor.append(partitionId, payload, reader.position - payload.length)
+  for (let start = 0, end = 0; start < body.length; start = end) {
+    const at = start + changeHeaderBytes
+    end = at + uint32At(body, start + 5)
+    if (end > body.length) throw new StreamBusError('MALFORMED_FRAME', `the change at byte ${start} is cut off`)
+    const type = body[start]
+    const partitionId = uint32At(body, start + 1)
+    const payload = body.subarray(at, end)
+    if (type === ChangeType.append) visitor.append(partitionId, payload, at)
     else if (type === ChangeType.logStart) visitor.logStart(partitionId, new ByteReader(payload).i64())
     else if (type === ChangeType.placement) visitor.placement?.(new ByteReader(payload).i64())
     else if (type !== ChangeType.members) {
       throw new StreamBusError('DATA_FORMAT_TOO_NEW', `a replica set's log holds a change of unknown type ${type}`)
     }
   }
+}
+
+/** Bytes beyond the end count as 0. A DataView would cost more than the rest of `readChanges`. */
+function uint32At(bytes: Uint8Array, at: number): number {
+  return ((bytes[at]! << 24) | (bytes[at + 1]! << 16) | (bytes[at + 2]! << 8) | bytes[at + 3]!) >>> 0
 }
 
 export function memberChangeOf(body: Uint8Array): MemberChange | undefined {
@@ -127,9 +135,9 @@ export function referenceTo(body: Uint8Array): Uint8Array {
 
 /** Checks that a body from another broker matches its reference, and that this release can read it. */
 export function isBodyOf(reference: Uint8Array, body: Uint8Array): boolean {
-  const expected = referenceTo(body)
-  if (reference.length !== expected.length) return false
-  for (let at = 0; at < referenceBytes; at++) if (reference[at] !== expected[at]) return false
+  if (body.length === 0) return reference.length === 0
+  if (reference.length !== referenceBytes + Math.floor(body.length / referenceScale)) return false
+  if (uint32At(reference, 0) !== body.length || uint32At(reference, 4) !== crc32cOf(body)) return false
   try {
     let hasWholeBatches = true
     const append = (_id: number, { length }: Uint8Array): void => void (hasWholeBatches &&= length >= batchHeaderBytes)

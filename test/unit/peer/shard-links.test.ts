@@ -75,6 +75,16 @@ describe('shard links', () => {
     expect(served).to.deep.equal([start.socket.tag])
   })
 
+  it('get past silent connections', async () => {
+    const { arrivals, acceptor, dialler, start } = await pair()
+    const tag = arrivals.expect((socket) => acceptor.open(2, { ...start, socket }))!
+    const silent = Array.from({ length: 40 }, () => connect(start.socket.port, '127.0.0.1'))
+    await Promise.all(silent.map((socket) => once(socket, 'connect')))
+    dialler.open(2, { ...start, socket: { ...start.socket, tag } })
+    await until('it opens', () => dialler.openCount === 2).finally(() => silent.forEach((socket) => socket.destroy()))
+    expect(dialler.failureCount).to.equal(0)
+  })
+
   it('close when the other shard falls silent', async () => {
     const { dialler } = await pair()
     for (let ms = 0; ms <= peerLimits.linkSilenceMs; ms += linkTickMs) dialler.find(0, 0)!.tick()

@@ -11,11 +11,13 @@
  *   proof:  HMAC 32 bytes | shard u32 | number of shards u32 | zeros
  */
 import { createHmac, timingSafeEqual } from 'node:crypto'
+import { writeSync } from 'node:fs'
 import { connect, Socket } from 'node:net'
 import type { TLSSocket } from 'node:tls'
 import { peerLimits } from '#core/base/config/peer-limits.js'
 import { readIntoSharedBuffer } from '#core/frontend/connections/socket-reads.js'
 import { largestPeerFrameBytes, type LinkStart } from '#core/threads/mailbox/peer-frames.js'
+import { descriptorOf } from '../../shared/duplicate-descriptor.js'
 import { FrameQueue } from '../../shared/peer-wire/frame-queue.js'
 import { FrameReader } from '../../shared/peer-wire/frame-reader.js'
 import { Kind, noBytes } from '../../shared/peer-wire/wire.js'
@@ -50,6 +52,8 @@ export class ShardLink {
   private readonly queue = new FrameQueue()
   private readonly reader = new FrameReader((kind, body) => this.take(kind, body))
   private socket: Socket
+  /** Of a socket without TLS. */
+  private descriptor = -1
   private isClosed = false
   private hasSent = false
   /** These count ticks, so that a shard that was held up itself doesn't blame the other. */
@@ -84,7 +88,19 @@ export class ShardLink {
 
   readonly flush = (): void => {
     if (this.queue.sizeBytes === 0 || this.isClosed || this.socket.writableLength > 0) return
-    this.socket.write(this.queue.take(), this.flush)
+    const bytes = this.queue.take()
+    const sentBytes = this.writeDirectly(bytes)
+    if (sentBytes < bytes.length) this.socket.write(bytes.subarray(sentBytes), this.flush)
+  }
+
+  /** Skips Node's stream, and its callback. The stream takes what doesn't fit, and reports any error. */
+  private writeDirectly(bytes: Uint8Array): number {
+    if (this.descriptor < 0 || !this.socket.writable) return 0
+    try {
+      return writeSync(this.descriptor, bytes)
+    } catch {
+      return 0
+    }
   }
 
   tick(): void {
@@ -123,7 +139,10 @@ export class ShardLink {
   }
 
   private secure(tls: LinkStart['tls']): void {
-    if (tls === undefined) return this.listen()
+    if (tls === undefined) {
+      this.descriptor = this.socket.destroyed ? -1 : descriptorOf(this.socket)
+      return this.listen()
+    }
     const library = loadTls()
     const minVersion = 'TLSv1.3'
     // The proofs authenticate the channel, so the certificate needs no matching name or trusted authority.

@@ -44,11 +44,15 @@ interface GoExports {
 
 const decoder = new TextDecoder()
 const firstInputBytes = 1 << 16
+const slabBytes = 1 << 13
 
 export class RaftInstance {
   private readonly exports: GoExports
   private bytes: Uint8Array
   private view: DataView
+  /** Small outputs share a buffer, because each new one costs a call of the system's allocator. */
+  private slab = new Uint8Array(slabBytes)
+  private slabAt = 0
   private controlAt = 0
   private inputAt = 0
   private inputBytes = 0
@@ -105,7 +109,11 @@ export class RaftInstance {
   output(): Uint8Array<ArrayBuffer> {
     this.refresh()
     const at = this.view.getUint32(this.controlAt + 8, true)
-    return this.bytes.slice(at, at + this.view.getUint32(this.controlAt + 12, true)) as Uint8Array<ArrayBuffer>
+    const output = this.bytes.subarray(at, at + this.view.getUint32(this.controlAt + 12, true))
+    if (output.length > slabBytes / 4) return output.slice()
+    if (this.slabAt + output.length > slabBytes) [this.slab, this.slabAt] = [new Uint8Array(slabBytes), 0]
+    this.slab.set(output, this.slabAt)
+    return this.slab.subarray(this.slabAt, (this.slabAt += output.length))
   }
 
   /** Copies `data` into the input buffer and returns its length, to pass to the call. */
