@@ -6,6 +6,9 @@
  * words that name the cause and the remedy. Keys are relative, such as objects/12-ab34.
  */
 
+/** A store may write a backlog more slowly, to spare producers. */
+export type Urgency = 'now' | 'backlog'
+
 export interface ByteRange {
   readonly position: number
   readonly sizeBytes: number
@@ -32,7 +35,7 @@ export interface ObjectStore {
   /** Names the store in messages. It has no secrets. */
   readonly url: string
   /** Resolves when the object is durable. Readers see all of it or nothing. It replaces an object with that key. */
-  put(key: string, parts: readonly Uint8Array[]): Promise<void>
+  put(key: string, parts: readonly Uint8Array[], urgency?: Urgency): Promise<void>
   /** Resolves with undefined if there is no such object. A range that passes the object's end returns fewer bytes. */
   get(key: string, range?: ByteRange): Promise<Uint8Array | undefined>
   /** Succeeds if there is no such object. */

@@ -42,6 +42,7 @@ export interface ArchiveSettings {
   readonly key: Uint8Array | undefined
   readonly image: SharedArrayBuffer
   readonly clock?: SharedArrayBuffer
+  readonly backgroundBudget: SharedArrayBuffer | undefined
 }
 
 /** What the worker asks main to do. */

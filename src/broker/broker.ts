@@ -29,6 +29,7 @@ import type { ClusterMember } from './cluster/cluster-member.js'
 import type { Gateway, GatewayOptions } from './gateway/gateway.js'
 import { advertisedUrlOf, grpcAddressOf, localUrlOf } from './config/advertised-names.js'
 import { brokerStatusOf } from './broker-status.js'
+import { BackgroundMonitor } from './jobs/background-monitor.js'
 import { CompactionJobs } from './jobs/compaction-jobs.js'
 import { consolePages } from './console-pages.js'
 import type { FaultInjector } from './fault-injector.js'
@@ -122,6 +123,7 @@ export class Broker implements ClusterAccess {
   private changes: MetadataChanges | undefined
   private scrubber: Scrubber | undefined
   private readonly jobPool: JobPool
+  private readonly background = new BackgroundMonitor((message) => this.around.log.warn(message))
   private readonly compactions: CompactionJobs
   private readonly purger: DeletedTopicPurger
   private readonly clockService: ClockService
@@ -139,7 +141,8 @@ export class Broker implements ClusterAccess {
     this.around = around
     this.clockService = new ClockService(this.config)
     this.jobPool = new JobPool(around.workerFolder)
-    this.compactions = new CompactionJobs(this.jobPool, around.diskModule, this.config.compactionBytesPerSecond)
+    this.compactions = new CompactionJobs(this.jobPool, around.diskModule, this.background.budget.memory)
+    this.compactions.throttle(this.config.compactionBytesPerSecond)
     this.purger = new DeletedTopicPurger({
       intervalMs: this.clearAfterMs,
       image: () => this.image(),
@@ -227,13 +230,16 @@ export class Broker implements ClusterAccess {
       warn: (message) => log.warn(message),
       historyIntervalMs: this.around.testHooks?.historyIntervalMs,
     })
-    this.gateway.onTick = () => this.leaderJobs?.tick()
+    this.gateway.onTick = () => {
+      this.leaderJobs?.tick()
+      this.background.tick()
+    }
     for (const [shard, error] of this.offline) this.gateway.health.becomeUnready(error, shard)
     this.around.log.auditTopic = this.gateway.audit.topic
     security.start(this.securedWith(this.gateway))
     if (member === undefined) await this.register(metadata)
     else this.gateway.health.catchingUp = () => member.notReady()
-    const sources = [this.clockService, member, this.archive, this.tracing]
+    const sources = [this.clockService, this.background, member, this.archive, this.tracing]
     this.gateway.health.clusterSamples = () => sources.flatMap((source) => source?.samples() ?? [])
     this.archive?.serve(this.gateway.services)
     const { gateway } = this
@@ -287,6 +293,7 @@ export class Broker implements ClusterAccess {
       clearAfterMs: this.clearAfterMs,
       shareImage: () => this.running().shareImage(),
       mainDoorbell: this.mainDoorbell,
+      backgroundBudget: this.background.budget.memory,
       onFatal: (error) => this.fatal(error),
       onOffline: (shard, error) => {
         log.error(`shard ${shard} takes no writes any more: ${error.message}. ${error.remedy}`)

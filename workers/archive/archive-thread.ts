@@ -3,6 +3,7 @@
  * Runs on: the archive worker. Touches: the port to main, timers.
  */
 import { randomBytes } from 'node:crypto'
+import { statSync } from 'node:fs'
 import { setTimeout as delay } from 'node:timers/promises'
 import { type MessagePort, receiveMessageOnPort } from 'node:worker_threads'
 import type { ObjectStore } from '#core/archive/object-store.js'
@@ -14,12 +15,14 @@ import { decodeChanges } from '#core/cluster/metadata/metadata-change.js'
 import type { MetadataCommand } from '#core/cluster/metadata/metadata-command.js'
 import { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
 import { type Holder, replicaRoleOf } from '#core/cluster/placement/replica-role.js'
+import type { BackgroundBudget } from '#core/threads/mailbox/background-budget.js'
+import { openBackgroundBudget } from '../shared/background-budget.js'
 import { openBrokerClock } from '../shared/broker-clock.js'
 import { ArchiveNode } from './archive-node.js'
 import { ChunkCache } from './chunk-cache.js'
 import type { ArchiveClock, ArchiveHost } from './host.js'
 import { type Rings, ShardLogs } from './shard-logs.js'
-import { openStore } from './stores/open-store.js'
+import { type OnRequest, openStore } from './stores/open-store.js'
 import { TieredReads } from './tiered-reads.js'
 import type { RegistryCopies, RegistryCopy } from '#core/wire/schemas/registry-rows.js'
 
@@ -27,9 +30,11 @@ export class ArchiveThread implements ArchiveHost {
   readonly config: BrokerConfig
   readonly clock: ArchiveClock
   readonly logs: ShardLogs
+  readonly budget: BackgroundBudget
   readonly key: Uint8Array | undefined
   private readonly port: MessagePort
   private readonly holder: Holder
+  private readonly dataDevice: number
   private readonly calls: PortCalls<messages.MainTask, messages.WorkerCall>
   private readonly node: ArchiveNode
   private readonly cache: ChunkCache
@@ -54,6 +59,8 @@ export class ArchiveThread implements ArchiveHost {
     this.holder = settings.holder
     this.current = MetadataImage.parse(new Uint8Array(settings.image))
     this.key = settings.key
+    this.dataDevice = statSync(dataFolder).dev
+    this.budget = openBackgroundBudget(settings.backgroundBudget)
     this.clock = {
       timeMs: () => clock.timeMs(),
       trustedMs: () => clock.forExpiry(clock.timeMs()),
@@ -180,12 +187,13 @@ export class ArchiveThread implements ArchiveHost {
 
   openStore(url: string, setting: string): ObjectStore {
     const { counters } = this
-    return openStore(url, setting, (method, isOk, sizeBytes, durationMs) => {
+    const count: OnRequest = (method, isOk, sizeBytes, durationMs) => {
       const key = `${method} ${isOk ? 'ok' : 'failed'}`
       counters.requests[key] = (counters.requests[key] ?? 0) + 1
       counters.requestMs += durationMs
       counters.bytes[method === 'put' ? 'up' : 'down'] += sizeBytes
-    })
+    }
+    return openStore(url, setting, count, this.dataDevice)
   }
 
   publish(report: messages.ArchiveReport): void {

@@ -40,6 +40,24 @@ export function hashOf(parts: readonly Uint8Array[]): string {
   return hash.digest('hex').slice(0, 32)
 }
 
+/** Called after each slice of long work. It resolves when the work may go on. */
+export type Pace = (sizeBytes: number) => Promise<void>
+
+/** A slice keeps a core for up to 0.4 ms. */
+const hashSliceBytes = 128 << 10
+
+export async function pacedHashOf(parts: readonly Uint8Array[], pace: Pace): Promise<string> {
+  const hash = createHash('sha256')
+  for (const part of parts) {
+    for (let at = 0; at < part.length; at += hashSliceBytes) {
+      const slice = part.subarray(at, at + hashSliceBytes)
+      hash.update(slice)
+      await pace(slice.length)
+    }
+  }
+  return hash.digest('hex').slice(0, 32)
+}
+
 export function sizeOf(parts: readonly Uint8Array[]): number {
   return parts.reduce((sum, { length }) => sum + length, 0)
 }

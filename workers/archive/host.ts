@@ -9,6 +9,7 @@ import type { BrokerConfig } from '#core/base/config/broker-config.js'
 import type { MetadataCommand } from '#core/cluster/metadata/metadata-command.js'
 import type { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
 import type { ArchivedEnd, Cut, FromArchive } from '#core/threads/mailbox/archive-messages.js'
+import type { BackgroundBudget } from '#core/threads/mailbox/background-budget.js'
 import type { RegistryCopies } from '#core/wire/schemas/registry-rows.js'
 
 /** This broker's copies of the logs. A call that needs the leader rejects on any other copy. */
@@ -40,6 +41,8 @@ export interface ArchiveHost {
   readonly clock: ArchiveClock
   readonly logs: Logs
   readonly schemas: RegistryCopies
+  /** The simulation has none. */
+  readonly budget?: BackgroundBudget
   /** Encrypts the archive. */
   readonly key: Uint8Array | undefined
   /** Call it again after each `await`. */

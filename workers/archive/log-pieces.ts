@@ -5,12 +5,14 @@
 import type { PartitionEntry, Row } from '#core/archive/catalog.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { anonymousGaps } from '#core/cluster/replica-set/gap-batches.js'
-import { batchCrcMatches } from '#core/storage/log/record-batch.js'
+import { batchCrcMatches, RecordBatchView } from '#core/storage/log/record-batch.js'
 import { batchesIn, hasRecords, recordsFrom } from './batches.js'
+import type { Pace } from './blob-format.js'
 import type { Logs } from './host.js'
 
 export const chunkBytes = 8 << 20
 const readBytes = 1 << 20
+const pacedReadBytes = 256 << 10
 
 export interface Piece {
   readonly parts: readonly Uint8Array[]
@@ -33,17 +35,21 @@ export interface PieceRange {
   readonly maxBytes?: number
   /** Records without a timestamp expire by this time. */
   readonly timeMs: number
+  readonly pace?: Pace | undefined
+  /** Batches that have been read already, and are the same in this view. */
+  readonly known?: readonly Uint8Array[] | undefined
 }
 
 /** Returns the start of the range, which must not be empty. Throws SEGMENT_DAMAGED rather than archive bad bytes. */
 export async function readPiece(logs: Logs, range: PieceRange): Promise<Piece> {
-  const { partitionId, view, fromOffset, endOffset, maxBytes = chunkBytes - readBytes } = range
+  const { partitionId, view, fromOffset, endOffset, pace, known = [], maxBytes = chunkBytes - readBytes } = range
   const parts: Uint8Array[] = []
   let [offset, sizeBytes, maxTimeMs, hasTransactions] = [fromOffset, 0, -1, false]
   let [records, markerMs, hasUntimed, beginsEarly] = [0, -1, false, false]
   let last: Piece['last']
   do {
-    const bytes = await logs.read(partitionId, offset, view, readBytes)
+    const kept = batchesFrom(known, offset)
+    const bytes = kept ?? (await logs.read(partitionId, offset, view, pace ? pacedReadBytes : readBytes))
     if (bytes.length === 0) throw new StreamBusError('NOT_LEADER_OR_FOLLOWER', `this copy ends at offset ${offset}`)
     let length = 0
     for (const batch of batchesIn(bytes)) {
@@ -64,6 +70,7 @@ export async function readPiece(logs: Logs, range: PieceRange): Promise<Piece> {
     }
     parts.push(bytes.subarray(0, length))
     sizeBytes += length
+    if (pace !== undefined && kept === undefined) await pace(length)
     // Compaction has left a hole up to the end. A reader of the chunk needs a batch to step over it.
     if (length < bytes.length && offset < endOffset) {
       parts.push(...anonymousGaps(offset, endOffset))
@@ -75,4 +82,12 @@ export async function readPiece(logs: Logs, range: PieceRange): Promise<Piece> {
   const offsets = { baseOffset: fromOffset, endOffset: offset, ...(beginsEarly && { beginsEarly }) }
   const facts = { ...offsets, ...times, ...upload, records }
   return { parts, sizeBytes, facts, hasTransactions, last }
+}
+
+/** Returns the rest of the part in which a batch begins at `offset`. */
+function batchesFrom(parts: readonly Uint8Array[], offset: number): Uint8Array | undefined {
+  const part = parts.filter((one) => one.length > 0 && new RecordBatchView(one).baseOffset <= offset).at(-1)
+  if (part === undefined) return undefined
+  for (const { baseOffset, position } of batchesIn(part)) if (baseOffset === offset) return part.subarray(position)
+  return undefined
 }

@@ -11,10 +11,10 @@ import {
   type Row,
   type StoredCatalog,
 } from '#core/archive/catalog.js'
-import type { ObjectStore } from '#core/archive/object-store.js'
+import type { ObjectStore, Urgency } from '#core/archive/object-store.js'
 import { catalogOf, isBase, type PointDocument } from '#core/archive/point-format.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
-import { hashOf, sealJson, sizeOf, unseal } from './blob-format.js'
+import { hashOf, type Pace, pacedHashOf, sealJson, sizeOf, unseal } from './blob-format.js'
 import { denialOf } from './stores/store-rules.js'
 
 /** A partition's chunks move into a page at this count, so that the catalog stays small however long its history. */
@@ -53,15 +53,16 @@ export class Objects {
    * Stores sealed bytes, and makes sure that the store has them. With `all` it reads everything back, which is for
    * objects that nothing could replace. Otherwise it reads their last bytes.
    */
-  async put(number: number, sealed: readonly Uint8Array[], check: 'all' | 'end'): Promise<BlobRef> {
-    const ref = { name: `objects/${number}-${hashOf(sealed)}`, sizeBytes: sizeOf(sealed) }
-    await this.putAs(ref.name, sealed, check)
+  async put(number: number, sealed: readonly Uint8Array[], check: 'all' | 'end', pace?: Pace): Promise<BlobRef> {
+    const hash = pace === undefined ? hashOf(sealed) : await pacedHashOf(sealed, pace)
+    const ref = { name: `objects/${number}-${hash}`, sizeBytes: sizeOf(sealed) }
+    await this.putAs(ref.name, sealed, check, pace && 'backlog')
     return ref
   }
 
-  async putAs(name: string, sealed: readonly Uint8Array[], check: 'all' | 'end'): Promise<void> {
+  async putAs(name: string, sealed: readonly Uint8Array[], check: 'all' | 'end', urgency?: Urgency): Promise<void> {
     // A locked bucket refuses to replace an object, although an earlier attempt may have stored these very bytes.
-    const denial = await denialOf(this.store.put(name, sealed))
+    const denial = await denialOf(this.store.put(name, sealed, urgency))
     if (denial !== undefined) {
       const present = await this.store.get(name).catch(() => undefined)
       if (present !== undefined && consistsOf(present, sealed)) return

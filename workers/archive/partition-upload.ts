@@ -6,9 +6,9 @@ import { bytesOf, emptyEntry, isBefore, type PartitionEntry, type Row, trimmed }
 import type { TopicConfig } from '#core/base/config/topic-config.js'
 import { RecordBatchView } from '#core/storage/log/record-batch.js'
 import type { Cut } from '#core/threads/mailbox/archive-messages.js'
-import { sealBatches } from './blob-format.js'
+import { type Pace, sealBatches } from './blob-format.js'
 import type { Logs } from './host.js'
-import { chunkBytes, type Piece, readPiece } from './log-pieces.js'
+import { chunkBytes, type Piece, type PieceRange, readPiece } from './log-pieces.js'
 import type { Objects } from './objects.js'
 import type { PackWriter } from './pack-writer.js'
 import { started } from './tasks.js'
@@ -38,6 +38,11 @@ export const maxTailRows = 128
 /** A gain of this size may go straight into a chunk. A smaller one goes into the pack, which takes one request. */
 const leastDirectBytes = 512 << 10
 
+/** A backlog pays half of its price while it is read, and half while it is hashed. So neither comes in bursts. */
+export function halfPaceOf(round: UploadRound): Pace {
+  return (sizeBytes) => round.throttle(sizeBytes / 2)
+}
+
 export function isCompactable({ isCompacted, kind }: TopicConfig): boolean {
   return isCompacted || kind === 'streams'
 }
@@ -65,9 +70,11 @@ export class PartitionUpload {
     this.update({ leaderEpoch: cut.leaderEpoch })
     if (isOverdue() && this.entry.end < cut.end) return
     const largeBytes = Math.max(this.tailSpace(), leastDirectBytes)
-    const first = this.entry.end < cut.end ? await this.read('raw', this.entry.end, cut.end, largeBytes) : undefined
-    if ((first?.sizeBytes ?? 0) >= largeBytes && cut.stable > this.entry.chunkedEnd) await this.uploadChunks(isOverdue)
-    else if (first !== undefined) await this.addToTail(first)
+    const first =
+      this.entry.end < cut.end ? await this.read('raw', this.entry.end, cut.end, { maxBytes: largeBytes }) : undefined
+    if ((first?.sizeBytes ?? 0) >= largeBytes && cut.stable > this.entry.chunkedEnd) {
+      await this.uploadChunks(isOverdue, first!.hasTransactions ? undefined : first!.parts)
+    } else if (first !== undefined) await this.addToTail(first)
     while (this.entry.end < cut.end && !isOverdue())
       await this.addToTail(await this.read('raw', this.entry.end, cut.end))
     // Only a topic that doesn't sync each write may lack its newest records in a whole point.
@@ -162,12 +169,12 @@ export class PartitionUpload {
   }
 
   /** Reads the next chunk while the last one is being stored. */
-  async uploadChunks(isOverdue: () => boolean): Promise<void> {
+  async uploadChunks(isOverdue: () => boolean, known?: Piece['parts']): Promise<void> {
     const { stable } = this.partition.cut
     let storing: Promise<void> | undefined
     try {
       for (let offset = this.entry.chunkedEnd; offset < stable && (storing === undefined || !isOverdue()); ) {
-        const piece = await this.read('committed', offset, stable)
+        const piece = await this.read('committed', offset, stable, { known })
         offset = piece.facts.endOffset
         await storing
         storing = started(this.addChunk(piece))
@@ -181,7 +188,8 @@ export class PartitionUpload {
     const { objects, number, timeMs } = this.round
     // The local copy of a tiered chunk will be deleted.
     const check = this.partition.config.isTiered ? 'all' : 'end'
-    const row: Row = { ...(await objects.put(number, sealBatches(parts, objects.key), check)), ...facts }
+    const pace = this.paceAt(facts.baseOffset)
+    const row: Row = { ...(await objects.put(number, sealBatches(parts, objects.key), check, pace)), ...facts }
     const { chunks, tail, stable, end } = this.entry
     this.update({
       chunks: [...chunks, row],
@@ -194,23 +202,27 @@ export class PartitionUpload {
   }
 
   private async addToTail(piece: Piece): Promise<void> {
+    await this.paceAt(piece.facts.baseOffset)?.(piece.sizeBytes)
     const row = await this.round.packs.add(piece)
     const { tail, tailSinceMs, last } = this.entry
     const sinceMs = tail.length === 0 ? this.round.timeMs : tailSinceMs
     this.update({ tail: [...tail, row], tailSinceMs: sinceMs, end: row.endOffset, last: piece.last ?? last })
   }
 
-  private async read(
+  /** New records never wait, because the age of the newest point is what the archive promises. */
+  private paceAt(offset: number): Pace | undefined {
+    return offset < this.entry.floor ? halfPaceOf(this.round) : undefined
+  }
+
+  private read(
     view: 'committed' | 'raw',
     fromOffset: number,
     endOffset: number,
-    maxBytes?: number,
+    options: Pick<PieceRange, 'maxBytes' | 'known'> = {},
   ): Promise<Piece> {
     const { partitionId } = this.partition
-    const { timeMs } = this.round
-    const range = { partitionId, view, fromOffset, endOffset, timeMs, ...(maxBytes !== undefined && { maxBytes }) }
-    const piece = await readPiece(this.round.logs, range)
-    if (fromOffset < this.entry.floor) await this.round.throttle(piece.sizeBytes)
-    return piece
+    const { logs, timeMs } = this.round
+    const pace = this.paceAt(fromOffset)
+    return readPiece(logs, { partitionId, view, fromOffset, endOffset, timeMs, pace, ...options })
   }
 }

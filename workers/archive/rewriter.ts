@@ -7,7 +7,7 @@ import { bytesOf, type PartitionEntry, type PointHead, type Row } from '#core/ar
 import type { ArchivedEnds } from './archived-ends.js'
 import { sealBatches } from './blob-format.js'
 import { readPiece } from './log-pieces.js'
-import { type CutPartition, isCompactable, type UploadRound } from './partition-upload.js'
+import { type CutPartition, halfPaceOf, isCompactable, type UploadRound } from './partition-upload.js'
 
 interface Rewrite {
   readonly rows: readonly Row[]
@@ -56,6 +56,7 @@ export class Rewriter {
 
   private async upload(round: UploadRound, { partitionId }: CutPartition, before: PartitionEntry): Promise<void> {
     const { logs, objects, number } = round
+    const pace = halfPaceOf(round)
     this.isBusy = true
     this.ends.pause(partitionId)
     try {
@@ -68,9 +69,12 @@ export class Rewriter {
           fromOffset,
           endOffset: before.chunkedEnd,
           timeMs: round.timeMs,
+          pace,
         })
-        await round.throttle(piece.sizeBytes)
-        rows.push({ ...(await objects.put(number, sealBatches(piece.parts, objects.key), 'end')), ...piece.facts })
+        rows.push({
+          ...(await objects.put(number, sealBatches(piece.parts, objects.key), 'end', pace)),
+          ...piece.facts,
+        })
       }
       const last = await logs.cut(partitionId)
       // Otherwise one chunk may have a value from before a pass, and the next lack its tombstone.

@@ -67,6 +67,8 @@ const [smallTailBytes, smallTailsAtOnce] = [1 << 20, 32]
 /** How long a round goes on with work that its point doesn't need. */
 const maxSpareMs = 2000
 const maxProblems = 5
+/** A throttled upload may make up for a timer that was this late. */
+const timerSlackMs = 4
 
 export class Uploader {
   private readonly host: ArchiveHost
@@ -233,9 +235,11 @@ export class Uploader {
   }
 
   private async throttle(sizeBytes: number): Promise<void> {
-    const { clock, config } = this.host
-    const waitMs = this.throttledUntilMs - clock.steadyMs()
-    this.throttledUntilMs = clock.steadyMs() + Math.max(0, waitMs) + (1000 * sizeBytes) / config.archiveBytesPerSecond
+    const { clock, config, budget } = this.host
+    const nowMs = clock.steadyMs()
+    const dueMs = Math.max(this.throttledUntilMs, nowMs - timerSlackMs)
+    this.throttledUntilMs = dueMs + (1000 * sizeBytes) / config.archiveBytesPerSecond
+    const waitMs = budget?.spend('backup', sizeBytes, dueMs - nowMs) ?? dueMs - nowMs
     if (waitMs >= 1) await clock.sleep(waitMs)
   }
 

@@ -43,7 +43,7 @@ type Tell = (partitionId: number, message: string) => void
 const logIntervalMs = 1000
 
 export class ReadLoop {
-  private readonly reader: SegmentReader
+  readonly reader: SegmentReader
   private readonly tell: Tell
   private readonly rewrites: RewriteCounter
   private nextLogMs = 0

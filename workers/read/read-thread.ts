@@ -7,13 +7,14 @@ import { Doorbell } from '#core/threads/ring/doorbell.js'
 import type { Disk } from '../shared/disk.js'
 import { ended, type ThreadPort } from '../shared/thread-port.js'
 import { ReadLoop } from './read-loop.js'
+import { readPull } from './read-pull.js'
 
 export class ReadThread {
   readonly doorbell: Doorbell
   private readonly port: ThreadPort<ToRead, FromRead>
   private readonly loop: ReadLoop
-
   private readonly clock: () => number
+  private isStopping = false
 
   /** `clock` never jumps. */
   constructor(
@@ -37,16 +38,13 @@ export class ReadThread {
   step(): number {
     const worked = this.loop.step() > 0
     const tidyMs = this.loop.tidy(this.clock())
-    if (worked) return 0
-    this.doorbell.park()
-    if (this.loop.hasWork()) {
-      this.doorbell.unpark()
-      return 0
-    }
+    if (!worked) this.doorbell.park()
+    // Busy consumers must not hold up a copy that catches up.
     const message = this.port.receive()
-    if (message === undefined) return tidyMs
-    if (message.kind === 'stop') return ended
-    this.loop.change(message)
+    this.isStopping ||= message?.kind === 'stop'
+    if (message?.kind === 'readPull') this.port.say(readPull(this.loop.reader, message))
+    else if (message !== undefined && message.kind !== 'stop') this.loop.change(message)
+    else if (!worked && !this.loop.hasWork()) return this.isStopping ? ended : tidyMs
     // Another message may be waiting.
     this.doorbell.unpark()
     return 0

@@ -22,6 +22,8 @@ import { Placement } from './placement.js'
 import { ReplyPort } from './reply-port.js'
 import { Reporter } from './sets/reporter.js'
 import type { Replication } from './sets/set-context.js'
+import { ProducerWaits } from './producer-waits.js'
+import type { BackgroundPort } from './sets/cold-pulls.js'
 import { Settler } from './settler.js'
 import { Shard } from './shard.js'
 import { ShardMetrics } from './shard-metrics.js'
@@ -46,6 +48,8 @@ export interface OpenShardOptions {
   readonly runId: RunId
   readonly image: MetadataImage
   readonly journalBytes: number
+  /** Without it, nothing gives way, and the shard reads segments for other copies itself. */
+  readonly background?: BackgroundPort | undefined
   /** The bytes whose headers the next start may replay. Defaults to eight journals' worth. */
   readonly maxReplayBytes?: number
   /** How many partitions are opened before the first turn; tests choose fewer. */
@@ -109,6 +113,7 @@ export function openShard(options: OpenShardOptions): OpenedShard {
     bytesInFlight: settings.config.settleBytesInFlight,
     maxReplayBytes: options.maxReplayBytes ?? journal.lapBytes * maxReplayJournals,
   })
+  const { background } = options
   const shard = new Shard({
     disk,
     dataFolder: settings.dataFolder,
@@ -119,7 +124,7 @@ export function openShard(options: OpenShardOptions): OpenedShard {
     partitions,
     board: settings.board,
     ports: settings.frontEnds.map((pair) => new ReplyPort(pair)),
-    metrics: new ShardMetrics(settings.metrics, journal.lapBytes),
+    metrics: new ShardMetrics(settings.metrics, journal.lapBytes, background && new ProducerWaits(background.budget)),
     shardCount: settings.shardCount,
     appendCounter: settings.appendCounter,
     rewriteCounter: settings.rewriteCounter,
@@ -128,7 +133,14 @@ export function openShard(options: OpenShardOptions): OpenedShard {
     mayBypassJournal: settings.config.journalBypass && replication === undefined,
     heapBytes: settings.config.shardHeapBytes,
     machines: options.machines ?? coordinatorMachines(settings.config, (text) => log('warn', text)),
-    sets: replication && { replication, settings, image, points: points.sets, logError: (text) => log('error', text) },
+    sets: replication && {
+      replication,
+      settings,
+      image,
+      background,
+      points: points.sets,
+      logError: (text) => log('error', text),
+    },
     log,
   })
   const placement = new Placement({

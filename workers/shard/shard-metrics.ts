@@ -9,6 +9,7 @@ import { sharedClockOffsetMs } from '#core/threads/metrics/shared-clock.js'
 import { MetricsWriter } from '#core/threads/metrics/shared-metrics.js'
 import { SyncType } from '#core/threads/mailbox/sync-frames.js'
 import type { Journal } from '../shared/journal.js'
+import type { ProducerWaits } from './producer-waits.js'
 
 export interface ShardGauges {
   readonly settledBytes: number
@@ -26,6 +27,7 @@ const gaugeIntervalMs = 100
 export class ShardMetrics {
   private readonly writer: MetricsWriter
   private readonly at: Readonly<Record<string, number>>
+  private readonly waits: ProducerWaits | undefined
   private settledBefore = 0
   private nextGaugesMs = 0
   private nextHeapLookMs = 0
@@ -42,7 +44,8 @@ export class ShardMetrics {
   private windowStartedMs = performance.now()
   private sleptMs = 0
 
-  constructor(memory: SharedArrayBuffer, journalCapacityBytes: number) {
+  constructor(memory: SharedArrayBuffer, journalCapacityBytes: number, waits?: ProducerWaits) {
+    this.waits = waits
     this.writer = new MetricsWriter(memory, 'shard')
     const index = (name: MetricName): number => this.writer.index(name)
     this.at = {
@@ -88,6 +91,7 @@ export class ShardMetrics {
   }
 
   appended(recordCount: number, lengthBytes: number): void {
+    this.waits?.produced()
     this.writer.add(this.at['requests']!, 1)
     this.writer.add(this.at['records']!, recordCount)
     this.writer.add(this.at['bytes']!, lengthBytes)
@@ -144,6 +148,7 @@ export class ShardMetrics {
 
   private committed(sizeBytes: number, durationMs: number): void {
     this.writer.observe(this.at['commitTime']!, durationMs / 1000)
+    this.waits?.committed(durationMs)
     this.writer.add(this.at['commits']!, 1)
     this.writer.add(this.at['commitBytes']!, sizeBytes)
   }
@@ -248,6 +253,7 @@ export class ShardMetrics {
     this.writer.set(this.at['links']!, gauges.linkCount)
     this.writer.set(this.at['linkFailures']!, gauges.linkFailureCount)
     this.noteBusy()
+    this.waits?.endWindow()
     this.writer.publish(nowMs)
   }
 

@@ -13,6 +13,7 @@ import type { FromShard, FrontEndChange, ShardSettings, ToShard } from '#core/th
 import { decodeChanges, type MetadataChange } from '#core/cluster/metadata/metadata-change.js'
 import { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
 import { Doorbell } from '#core/threads/ring/doorbell.js'
+import { openBackgroundBudget } from '../shared/background-budget.js'
 import type { Disk } from '../shared/disk.js'
 import { isClosedCleanly, recoverDataFolder } from '../shared/recovery.js'
 import { ended, type ThreadPort } from '../shared/thread-port.js'
@@ -20,6 +21,8 @@ import { fenceDisk } from '../shared/lock-fence.js'
 import { waitForDescriptors } from '../shared/wait-for-descriptors.js'
 import { PeriodicTasks, type ThreadTuning } from './periodic-tasks.js'
 import { openShard, type OpenedShard } from './open-shard.js'
+import { Rehearsal } from './rehearsal/rehearsal.js'
+import { Rehearser } from './rehearsal/rehearser.js'
 import { ReplyPort } from './reply-port.js'
 import type { Replication } from './sets/set-context.js'
 import type { ShardLinks } from './sets/shard-links.js'
@@ -35,6 +38,7 @@ type Start = Extract<ToShard, { kind: 'start' }>
 interface Running {
   readonly opened: OpenedShard
   readonly periodicTasks: PeriodicTasks
+  readonly rehearser: Rehearser | undefined
   isOfflineReported: boolean
   nextControlMs: number
   image: MetadataImage
@@ -150,6 +154,10 @@ export class ShardThread {
       runId: randomBytes(8).toString('hex'),
       image,
       replication: this.replication,
+      background: settings.backgroundBudget && {
+        budget: openBackgroundBudget(settings.backgroundBudget),
+        readPull: (request) => port.say({ kind: 'readPull', shard: settings.shard, ...request }),
+      },
       journalBytes: settings.journalMemory.byteLength,
     })
     if (settings.config.archiveUrl !== '') opened.shard.archive.send = (question) => port.say(question)
@@ -161,6 +169,7 @@ export class ShardThread {
     const running = {
       opened,
       periodicTasks,
+      rehearser: this.rehearserFor(opened),
       image,
       isOfflineReported: false,
       nextControlMs: 0,
@@ -169,6 +178,17 @@ export class ShardThread {
     }
     this.running = running
     if (this.hasMissedChanges) this.askForImage(running)
+  }
+
+  private rehearserFor({ shard: { sets } }: OpenedShard): Rehearser | undefined {
+    const { config } = this.settings
+    if (sets === undefined) return undefined
+    return new Rehearser({
+      brokerId: config.brokerId,
+      sets: sets.byId,
+      begin: () => new Rehearsal(config, this.replication!),
+      log: (level, message) => this.port.say({ kind: 'log', level, message }),
+    })
   }
 
   private run(running: Running): number {
@@ -185,14 +205,21 @@ export class ShardThread {
     const report = running.opened.reporter?.step(nowMs)
     if (report !== undefined) this.port.say({ kind: 'report', report })
     // A busy shard polls its port periodically instead of every turn.
-    if (worked && nowMs < running.nextControlMs) return 0
+    if (worked && nowMs < running.nextControlMs && shard.sets?.coldPulls?.isReading !== true) return 0
     running.nextControlMs = nowMs + controlIntervalMs
     this.doorbell.park()
     const message = this.port.receive()
     if (message !== undefined) this.obey(message, running)
     else if (!worked && !shard.hasWork()) {
       const reportMs = running.opened.reporter?.nextMs ?? Number.POSITIVE_INFINITY
-      const wakeMs = Math.min(shard.nextDeadlineMs, running.periodicTasks.nextMs, reportMs, nowMs + longestSleepMs)
+      const rehearsalMs = running.rehearser?.step() ?? Number.POSITIVE_INFINITY
+      const wakeMs = Math.min(
+        shard.nextDeadlineMs,
+        running.periodicTasks.nextMs,
+        reportMs,
+        rehearsalMs,
+        nowMs + longestSleepMs,
+      )
       const maxMs = running.isBehind ? placementPollMs : longestSleepMs
       const sleepMs = Math.min(maxMs, wakeMs - performance.now())
       if (sleepMs > 0) return sleepMs
@@ -234,6 +261,8 @@ export class ShardThread {
       case 'archiveEnded':
       case 'archiveAnswer':
         return shard.archive.receive(message)
+      case 'pullRead':
+        return shard.sets!.coldPulls!.finish(message)
       case 'handOver':
         return shard.sets?.handOver()
       case 'settings':

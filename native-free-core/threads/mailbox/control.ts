@@ -10,6 +10,7 @@ import type { ShardReport } from '#core/cluster/reports/shard-report.js'
 import type { ArchiveQuestion, FromArchive } from './archive-messages.js'
 import type { LoanEnd, ProduceSocketEnd, ToBorrower } from './socket-loans.js'
 import type { FromCompaction, ToCompaction } from './compaction-messages.js'
+import type { PullRead, ReadPull } from './pull-messages.js'
 import type { PeerRings } from './peer-frames.js'
 
 /** One front-end thread's rings to one shard or to the read thread. */
@@ -73,6 +74,8 @@ export interface ShardSettings extends WorkerSettings, ShardMemory {
   readonly frontEnds: readonly RingPair[]
   /** The memory of an AppendCounter that all shards share. */
   readonly appendCounter: SharedArrayBuffer
+  /** The memory of the BackgroundBudget. Tests without a read thread leave it out. */
+  readonly backgroundBudget?: SharedArrayBuffer | undefined
   /** The memory of a DeletionProgress that all shards share. */
   readonly deletionProgress: SharedArrayBuffer
   /** To the sync thread: this shard's mailbox and the sync thread's doorbell. */
@@ -111,6 +114,7 @@ export type ToShard =
   | FrontEndChange
   | FromCompaction
   | FromArchive
+  | PullRead
   | ToBorrower
   /** Other brokers must lead all of the shard's replica sets from now on. */
   | { readonly kind: 'handOver' }
@@ -142,6 +146,7 @@ export type FromShard =
   | { readonly kind: 'report'; readonly report: ShardReport }
   | ToCompaction
   | ArchiveQuestion
+  | ReadPull
   | LoanEnd
   | ProduceSocketEnd
   | { readonly kind: 'pong'; readonly token: number }
@@ -191,12 +196,13 @@ export interface ReadSettings extends WorkerSettings {
 /**
  * Reports a failed read for the log. It doesn't matter if the partition was deleted, because its files went with it.
  */
-export interface FromRead {
+export interface ReadFailure {
   readonly kind: 'readFailed'
   readonly partitionId: number
   readonly message: string
 }
-export type ToRead = FrontEndChange | { readonly kind: 'stop' }
+export type FromRead = ReadFailure | PullRead
+export type ToRead = FrontEndChange | ReadPull | { readonly kind: 'stop' }
 
 /** Which shard owns a partition. */
 export function shardOf(partitionId: number, shardCount: number): number {

@@ -94,6 +94,12 @@ export const metricTable = {
     "1 while the broker can't fetch the keys of this OpenID provider.", { labels: ['issuer'] }),
   streambus_tls_certificate_expiry_seconds: row('gauge', 'seconds', ['scrape'],
     'Time until the TLS certificate expires. Negative after it has expired, absent without TLS.'),
+  streambus_background_delay_seconds_total: row('counter', 'seconds', ['scrape'],
+    'How long backup, compaction and catch-up have paused to give way to producers.',
+    { labels: ['work'] }),
+  streambus_background_overdue: row('gauge', 'count', ['scrape'],
+    '1 while a job has been delayed for so long that it no longer gives way.',
+    { labels: ['work'] }),
   streambus_expiry_paused: row('gauge', 'count', ['scrape'],
     '1 while this broker expires nothing by time: its clock disagrees with the majority\'s, it has not compared '
     + 'clocks yet, or the time has leapt ahead by more than an hour. Otherwise 0.'),

@@ -17,13 +17,14 @@ export class CompactionJobs {
   private readonly pool: JobPool
   private readonly diskModule: string | undefined
   private readonly bytesPerSecond = new SharedArrayBuffer(Float64Array.BYTES_PER_ELEMENT)
+  private readonly budget: SharedArrayBuffer
   private last = Promise.resolve()
   private running: { readonly shard: number; readonly port: MessagePort } | undefined
 
-  constructor(pool: JobPool, diskModule: string | undefined, bytesPerSecond: number) {
+  constructor(pool: JobPool, diskModule: string | undefined, budget: SharedArrayBuffer) {
     this.pool = pool
     this.diskModule = diskModule
-    this.throttle(bytesPerSecond)
+    this.budget = budget
   }
 
   /** Also applies to a job that is running. */
@@ -41,8 +42,8 @@ export class CompactionJobs {
     port.on('message', (segment: StagedSegment) => reply({ kind: 'staged', segment }))
     this.running = { shard, port }
     try {
-      const { bytesPerSecond, diskModule } = this
-      const job = { kind: 'compact', plan, port: port2, bytesPerSecond, diskModule } as const
+      const { bytesPerSecond, budget, diskModule } = this
+      const job = { kind: 'compact', plan, port: port2, bytesPerSecond, budget, diskModule } as const
       reply({ kind: 'compacted', result: await this.pool.run(job, { transferList: [port2] }) })
     } catch (error) {
       const message = error instanceof Error ? error.message : String(error)

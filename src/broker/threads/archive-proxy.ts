@@ -163,6 +163,7 @@ export class ArchiveProxy {
       dataFolder,
       holder,
       key: this.key,
+      backgroundBudget: fleet.backgroundBudget,
       image: this.options.image().share(),
     }
     return new Promise((resolve, reject) => {

@@ -80,6 +80,7 @@ export interface FleetOptions {
   shareImage(): SharedArrayBuffer
   /** The main thread's doorbell, which shards and the read thread ring after a reply. */
   readonly mainDoorbell: SharedArrayBuffer
+  readonly backgroundBudget?: SharedArrayBuffer
   onFatal(error: StreamBusError): void
   /** Called when a shard stops accepting writes. */
   onOffline(shard: number, error: StreamBusError): void
@@ -207,6 +208,10 @@ export class WorkerFleet {
     this.channels = this.shards.map((handle) => handle.channel)
   }
 
+  get backgroundBudget(): SharedArrayBuffer | undefined {
+    return this.options.backgroundBudget
+  }
+
   private commonSettings(): WorkerSettings {
     const { config, dataFolder, shardCount, diskModule, openFiles } = this.options
     // Half of the open files are for connections, and each partition with unsynced records needs one.
@@ -286,6 +291,7 @@ export class WorkerFleet {
       volatileShape,
       frontEnds: [{ requests, replies, doorbell: mainDoorbell }],
       appendCounter: this.appendCounter,
+      backgroundBudget: this.backgroundBudget,
       deletionProgress: this.deletionProgress,
       syncRequests: mailbox.requests,
       syncReplies: mailbox.replies,
@@ -337,6 +343,9 @@ export class WorkerFleet {
       this.options.onCompaction?.(shard, message, (answer) => this.sendToShard(handle, answer))
     } else if (message.kind === 'archiveQuestion') {
       this.options.onArchiveQuestion?.(message)
+    } else if (message.kind === 'readPull') {
+      if (!this.stopping) this.read ??= this.spawnReader()
+      this.sendToReader(message)
     } else if (message.kind === 'loanEnded') {
       this.frontEnds.get(message.frontEnd)?.postMessage(message)
     } else if (message.kind === 'produceSocketEnded') {
@@ -492,7 +501,10 @@ export class WorkerFleet {
     const doorbell = createDoorbell()
     const settings: ReadSettings = { ...this.commonSettings(), kind: 'read', doorbell, frontEnds: [] }
     const worker = this.spawn('read', settings)
-    worker.on('message', ({ partitionId, message }: FromRead) => this.options.onReadFailed(partitionId, message))
+    worker.on('message', (message: FromRead) => {
+      if (message.kind === 'pullRead') this.sendToShard(this.shards[message.shard]!, message)
+      else this.options.onReadFailed(message.partitionId, message.message)
+    })
     return { worker, doorbell }
   }
 

@@ -6,7 +6,7 @@ import { randomBytes } from 'node:crypto'
 import type { Dir } from 'node:fs'
 import { type FileHandle, lstat, mkdir, open, opendir, rename, unlink } from 'node:fs/promises'
 import { dirname, join, resolve } from 'node:path'
-import type { ByteRange, ObjectStore } from '#core/archive/object-store.js'
+import type { ByteRange, ObjectStore, Urgency } from '#core/archive/object-store.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { FileGate, type FileWork } from './file-gate.js'
 import { checkKey, checkPrefix, Denial, isKey, maxObjectBytes, unavailable } from './store-rules.js'
@@ -20,12 +20,17 @@ export interface FolderOptions {
    */
   readonly isForeign?: boolean
   readonly deadlineMs?: number
+  /** The device of the data folder. */
+  readonly dataDevice?: number | undefined
 }
 
 const temporaryName = /^\.tmp-[\da-f]{24}$/
 /** Far longer than any write, because the file server's clock may differ from ours. */
 const leftoverAgeMs = 24 * 3_600_000
 const entriesPerRead = 1024
+const sparingBytes = 256 << 10
+/** On a disk with slow syncs, the rest of an object is written at once. Otherwise it might miss its deadline. */
+const maxSparingMs = 500
 
 const moreSpace = 'Free or add space there. Uploads then continue by themselves.'
 const moreRights = "Let the broker's user read and write that folder and everything in it."
@@ -56,14 +61,14 @@ export class FolderStore implements ObjectStore {
     this.gate = new FileGate(isForeign ? 1 : 2, deadlineMs, () => new Error(`no response in ${deadlineMs / 1000} s`))
   }
 
-  async put(key: string, parts: readonly Uint8Array[]): Promise<void> {
+  async put(key: string, parts: readonly Uint8Array[], urgency?: Urgency): Promise<void> {
     checkKey(key)
     const path = join(this.url, key)
     const temporary = join(dirname(path), `.tmp-${randomBytes(12).toString('hex')}`)
     await this.run(`write ${key}`, async (isLate) => {
       const file = await this.create(temporary)
       try {
-        await writeAndClose(file, parts)
+        await writeAndClose(file, parts, urgency === 'backlog' ? this.options.dataDevice : undefined)
         // The caller has moved on, and may have written a newer version since.
         if (isLate()) throw new Error('too late')
         await rename(temporary, path)
@@ -199,11 +204,16 @@ async function syncFolder(path: string): Promise<void> {
   }
 }
 
-async function writeAndClose(file: FileHandle, parts: readonly Uint8Array[]): Promise<void> {
+/** On `sparedDevice` it syncs small pieces, because a commit would have to wait for the sync of a whole chunk. */
+async function writeAndClose(file: FileHandle, parts: readonly Uint8Array[], sparedDevice?: number): Promise<void> {
   try {
+    const isShared = sparedDevice !== undefined && (await file.stat()).dev === sparedDevice
+    const sparesUntilMs = isShared ? performance.now() + maxSparingMs : 0
     // A nearly full disk takes a part of the bytes, and reports its error only at the next write.
     for (let rest = parts.filter((part) => part.length > 0); rest.length > 0; ) {
-      rest = after(rest, (await file.writev(rest)).bytesWritten)
+      const isSparing = performance.now() < sparesUntilMs
+      rest = after(rest, (await file.writev(isSparing ? [rest[0]!.subarray(0, sparingBytes)] : rest)).bytesWritten)
+      if (isSparing) await file.datasync()
     }
     await file.sync()
   } finally {

@@ -13,12 +13,12 @@ type Method = 'put' | 'get' | 'delete' | 'list'
 export type OnRequest = (method: Method, isOk: boolean, sizeBytes: number, durationMs: number) => void
 
 /** Throws INVALID_CONFIG. A `setting` other than archiveUrl marks a foreign archive; see FolderOptions. */
-export function openStore(url: string, setting: string, onRequest?: OnRequest): ObjectStore {
+export function openStore(url: string, setting: string, onRequest?: OnRequest, dataDevice?: number): ObjectStore {
   const location = parseArchiveUrl(url, setting)
   const store =
     location.kind === 's3'
       ? new S3Store(location, { setting, environment: process.env })
-      : new FolderStore(location.path, { setting, isForeign: setting !== 'archiveUrl' })
+      : new FolderStore(location.path, { setting, dataDevice, isForeign: setting !== 'archiveUrl' })
   return onRequest === undefined ? store : observed(store, onRequest)
 }
 
@@ -35,10 +35,10 @@ function observed(store: ObjectStore, onRequest: OnRequest): ObjectStore {
   return {
     url: store.url,
     versions: store.versions,
-    put: (key, parts) =>
+    put: (key, parts, urgency) =>
       timed(
         'put',
-        () => store.put(key, parts),
+        () => store.put(key, parts, urgency),
         () => sizeOf(parts),
       ),
     get: (key, range) =>

@@ -6,6 +6,7 @@ import { once } from 'node:events'
 import { setImmediate as nextTurn, setTimeout as delay } from 'node:timers/promises'
 import type { MessagePort } from 'node:worker_threads'
 import type { CompactionPlan, CompactionResult } from '#core/threads/mailbox/compaction-messages.js'
+import { openBackgroundBudget } from '../../shared/background-budget.js'
 import { loadDisk } from '../../shared/disk.js'
 import { installNativeCrc32c } from '../../shared/native-crc32c.js'
 import { compact } from './compact.js'
@@ -17,6 +18,7 @@ export interface CompactionJob {
   readonly port: MessagePort
   /** A Float64 that main keeps up to date. */
   readonly bytesPerSecond: SharedArrayBuffer
+  readonly budget: SharedArrayBuffer
   readonly diskModule: string | undefined
 }
 
@@ -26,6 +28,7 @@ const sliceBytes = 256 * 1024
 export async function runCompaction(job: CompactionJob): Promise<CompactionResult> {
   installNativeCrc32c()
   const rate = new Float64Array(job.bytesPerSecond)
+  const budget = openBackgroundBudget(job.budget)
   const work = compact(await loadDisk(job), job.plan)
   let [handledBytes, startedMs, isSwapped] = [0, performance.now(), true]
   for (;;) {
@@ -37,7 +40,8 @@ export async function runCompaction(job: CompactionJob): Promise<CompactionResul
       isSwapped = (await once(job.port, 'message'))[0] === true
     }
     if (handledBytes < sliceBytes) continue
-    const pauseMs = startedMs + (1000 * handledBytes) / rate[0]! - performance.now()
+    const ownPauseMs = startedMs + (1000 * handledBytes) / rate[0]! - performance.now()
+    const pauseMs = budget.spend('compaction', handledBytes, ownPauseMs)
     await (pauseMs >= 1 ? delay(pauseMs) : nextTurn())
     handledBytes = 0
     startedMs = performance.now()

@@ -37,7 +37,7 @@ export function replicationOver(rings: PeerRings, place: ShardPlace, log: (messa
   }
 }
 
-class PeerPort implements PeerNetwork {
+export class PeerPort implements PeerNetwork {
   readonly links: ShardLinks
   /** Set by the first `drain`, which precedes any link. */
   private receiver: PeerReceiver | undefined

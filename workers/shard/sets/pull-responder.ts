@@ -23,10 +23,17 @@ export function isAt(partition: Partition | undefined, { logStartOffset, highWat
   return partition?.logStartOffset === logStartOffset && partition.highWatermark === highWatermark
 }
 
+/** A body that the read thread has collected for the request with these very bounds. */
+interface PreparedAnswer extends Pick<PullAnswer, 'bounds' | 'body' | 'reference'> {
+  readonly ranges: readonly { readonly partitionId: number }[]
+}
+
 export class PullResponder {
+  answeredBytes = 0
   largestBatchBytes: number
+  readonly maxBytes: number
   private readonly writer = new BodyWriter()
-  private readonly maxBytes: number
+  private prepared: PreparedAnswer | undefined
   private readonly logError: (message: string) => void
   private readonly logged = new WeakSet<Partition>()
 
@@ -34,6 +41,10 @@ export class PullResponder {
     this.largestBatchBytes = largestBatchBytes
     this.maxBytes = maxBytes
     this.logError = logError
+  }
+
+  prepare(answer: PreparedAnswer | undefined): void {
+    this.prepared = answer
   }
 
   /**
@@ -45,12 +56,19 @@ export class PullResponder {
     partitionOf: (partitionId: number) => Partition | undefined,
     completeIndex: number,
   ): PullAnswer | undefined {
+    const { prepared } = this
+    // If a partition was deleted during the read, its files' names may have been another topic's.
+    if (prepared?.bounds === bounds && prepared.ranges.every(({ partitionId }) => partitionOf(partitionId))) {
+      this.answeredBytes += prepared.body.length
+      return { kind: 'pulled', bounds, body: prepared.body, reference: prepared.reference, completeIndex: 0 }
+    }
     const missing = new MissingChanges(this.writer, this.maxBytes, this.largestBatchBytes)
     const hasAll = bounds.every((theirs) => {
       const partition = partitionOf(theirs.partitionId)
       return partition === undefined || isAt(partition, theirs) || this.add(missing, partition, theirs)
     })
     const body = this.writer.take()
+    this.answeredBytes += body.length
     if (!hasAll && body.length === 0) return undefined
     return { kind: 'pulled', bounds, body, reference: referenceTo(body), completeIndex: hasAll ? completeIndex : 0 }
   }

@@ -17,6 +17,7 @@ import { SetLog } from '#core/cluster/replica-set/set-log.js'
 import { firstPoint, type SetPoint } from '#core/cluster/replica-set/set-point.js'
 import { nextTickAfter } from '#core/cluster/replica-set/set-ticker.js'
 import type { Partition } from '../partition.js'
+import { type BackgroundPort, ColdPulls } from './cold-pulls.js'
 import { PullResponder } from './pull-responder.js'
 import { PartitionMoves } from './partition-moves.js'
 import { PullBudget } from './pull-budget.js'
@@ -30,6 +31,7 @@ export interface ReplicaSetsOptions {
   readonly image: MetadataImage
   /** The points that recovery left. */
   readonly points: readonly SetPoint[]
+  readonly background: BackgroundPort | undefined
   readonly logError: (message: string) => void
 }
 
@@ -43,6 +45,7 @@ export class ReplicaSets implements SetContext, ReplicaSetHost, PeerReceiver {
   readonly limits: SetLimits
   readonly budget: PullBudget
   readonly pullAnswers: PullResponder
+  readonly coldPulls: ColdPulls | undefined
   readonly moves = new PartitionMoves(this)
   readonly tombstones = new TombstoneLimits(this)
   image: MetadataImage
@@ -70,7 +73,8 @@ export class ReplicaSets implements SetContext, ReplicaSetHost, PeerReceiver {
     const entryBytes = smallestJournalBytes / 4
     const unagreedBytes = Math.min(entryBytes, Math.floor(journal.lapBytes / 12))
     this.limits = { entryBytes, unagreedBytes, bodyBytes: unagreedBytes / 4, lagMs }
-    this.budget = new PullBudget(shard, config.catchUpBytesPerSecond / shardCount)
+    this.budget = new PullBudget(shard, config.catchUpBytesPerSecond / shardCount, options.background?.budget)
+    this.coldPulls = options.background && new ColdPulls(this, options.background, (message) => this.deliver(message))
     shard.gate.largestBatchBytes = entryBytes - batchOverheadBytes
     this.pullAnswers = new PullResponder(entryBytes / 4, shard.gate.largestBatchBytes, options.logError)
   }
@@ -182,6 +186,12 @@ export class ReplicaSets implements SetContext, ReplicaSetHost, PeerReceiver {
   }
 
   receive(message: PeerMessage): void {
+    if (message.content.kind === 'pull' && this.coldPulls !== undefined)
+      this.coldPulls.receive(message, message.content)
+    else this.deliver(message)
+  }
+
+  private deliver(message: PeerMessage): void {
     if (this.isClosed) return
     if (message.content.kind === 'expired') this.tombstones.receive(message.setId, message.from, message.content)
     else if (message.setId === noSet) this.moves.receive(message)
@@ -213,7 +223,7 @@ export class ReplicaSets implements SetContext, ReplicaSetHost, PeerReceiver {
   get nextDeadlineMs(): number {
     let nextMs = this.isQuiet ? Number.POSITIVE_INFINITY : nextTickAfter(this.shard.commit.steadyMs)
     for (const set of this.running) nextMs = Math.min(nextMs, set.nextDeadlineMs)
-    return nextMs
+    return this.coldPulls === undefined || this.isClosed ? nextMs : Math.min(nextMs, this.coldPulls.dueMs)
   }
 
   beforeWrite(nowMs: number): void {
@@ -222,8 +232,10 @@ export class ReplicaSets implements SetContext, ReplicaSetHost, PeerReceiver {
     if (running.length > 1) running.push(running.shift()!)
     try {
       this.network.drain(this)
+      this.coldPulls?.deliverRead()
       for (const set of running) set.beforeWrite(nowMs)
       this.moves.beforeWrite(nowMs)
+      this.coldPulls?.step(nowMs)
     } catch (error) {
       this.shard.takeOffline(error)
     }

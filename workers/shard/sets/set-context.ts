@@ -7,6 +7,7 @@ import type { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
 import type { RaftInstance } from '#core/cluster/metadata/raft/raft-instance.js'
 import type { SetLimits } from '#core/cluster/replica-set/leadership.js'
 import type { PeerMessage } from '#core/cluster/replica-set/peer-message.js'
+import type { RewriteCounter } from '#core/threads/mailbox/rewrite-counter.js'
 import type { Journal } from '../../shared/journal.js'
 import type { OpenCommit } from '../open-commit.js'
 import type { Partition } from '../partition.js'
@@ -58,6 +59,7 @@ export interface SetHost {
   readonly commit: OpenCommit
   readonly settler: Settler
   readonly gate: WriteGate
+  readonly rewrites: RewriteCounter
   takeOffline(error: unknown): void
 }
 
