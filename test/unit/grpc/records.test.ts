@@ -48,7 +48,7 @@ describe('gRPC', () => {
       await grpc.all('Produce', { open: { topic: name } }, ...appends)
       expect((await grpc.values(name)).join() === [0, 1, 2, 3].flatMap(valuesOf).join(), letter).to.equal(true)
     }
-    await Promise.all([...'abc'].map(roundTrip))
+    await Promise.all(Array.from('abc').map(roundTrip))
   })
 
   it('stores appends once when they are sent again, also after the topic has grown', async () => {

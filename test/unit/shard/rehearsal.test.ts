@@ -33,7 +33,7 @@ describe('a rehearsal', () => {
     for (let step = 0; step < rehearsalSteps; step++) rehearsal.step()
     rehearsal.close()
     expect(rehearsal.acknowledgedCount).to.be.above(0.8 * rehearsalSteps)
-  }).timeout(60_000)
+  })
 
   it('runs only while the shard follows a busy set that it should lead', () => {
     expect(eventsOf({})).to.equal('begin,debug,close')

@@ -11,7 +11,9 @@ describe("a bundle's variables", () => {
   it('stay variables if they are assigned in any way', async () => {
     const { restoreConstants } = await import(`${root}/tools/build.mjs`)
     const folder = mkdtempSync(`${tmpdir()}/constants-`)
-    const declarations = [...'abcdefg'].map((name) => `var ${name} = 0;\n`).join('')
+    const declarations = Array.from('abcdefg')
+      .map((name) => `var ${name} = 0;\n`)
+      .join('')
     const uses = 'export function use(g) { b++; [c] = [a]; ({ d } = g); try { e ||= 1 } catch {} for (f of g) g = 1 }'
     writeFileSync(`${folder}/one.js`, declarations + uses)
     await restoreConstants(`${folder}/one.js`)
