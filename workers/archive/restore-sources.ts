@@ -140,6 +140,10 @@ export class RestoreSources {
     }
     const nearest = nearestOf(name, this.lives.names)
     const guess = nearest === undefined ? '' : `Did you mean ${nearest}? `
-    return refusal(what, `${guess}${this.repository.listCommand} shows the deleted topics, and the named points`)
+    const excluded = 'No point has a topic with backup.enable=false. '
+    return refusal(
+      what,
+      `${guess || excluded}${this.repository.listCommand} shows the deleted topics, and the named points`,
+    )
   }
 }

@@ -23,6 +23,11 @@ export function printPlan(invocation: Invocation, plan: RestorePlan): void {
   if (notes.length > 0) printSentences(invocation, [...notes.slice(warningCount), ...warnings, ''])
 }
 
+/** The broker plans again when the restore starts, and may have a newer point by then. */
+export function laterWarnings(shown: RestorePlan, { notes, warningCount = 0 }: RestorePlan): string[] {
+  return notes.slice(0, warningCount).flatMap((note) => (shown.notes.includes(note) ? [] : `warning: ${note}`))
+}
+
 export function pointsText({ point, topics }: RestorePlan): string {
   const count = new Set(topics.map((topic) => topic.point?.number)).size
   return count > 1 ? `${count} points` : pointText(point)

@@ -11,7 +11,7 @@ import { spanText } from '#core/base/text/quantities.js'
 import { visibleInLine } from '#core/base/text/safe-text.js'
 import { type Approval, approve, namesText, pointText, printSentences, restoreText } from '../archive/archive-lines.js'
 import { type ArchiveSession, clock, unlessInterrupted, withArchive } from '../archive/archive-session.js'
-import { accessText, pointsText, printPlan } from '../archive/plan-lines.js'
+import { accessText, laterWarnings, pointsText, printPlan } from '../archive/plan-lines.js'
 import { canAsk } from '../confirm.js'
 import type { Invocation } from '../environment.js'
 import { countOf, notice, printOutcome } from '../output.js'
@@ -53,11 +53,13 @@ function refuseMistakes({ topics, all, as, force, takeOver, cancel, access }: Re
 async function start(session: ArchiveSession, request: RestoreRequest, options: RestoreOptions): Promise<void> {
   const { invocation } = session
   let plan = await session.ask('planRestore', request)
+  const shown = plan
   if (!invocation.isJson) printPlan(invocation, plan)
   const question = questionOf(request, plan, canAsk() && !invocation.isJson)
   if (question !== undefined) await approve(invocation, options, question, plan)
   if (plan.waitMs > 0 && !request.force) plan = await planAfterSilence(session, request, plan)
   const started = await session.ask('restore', { ...request, at: shownPointOf(request, plan) })
+  if (!invocation.isJson) printSentences(invocation, laterWarnings(shown, started))
   const isStandby = started.role === 'standby'
   if (options.wait === false) {
     const line = isStandby
