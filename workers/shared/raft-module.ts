@@ -30,6 +30,8 @@ export function loadRaftModule(base = import.meta.url): WebAssembly.Module {
   }
   // Validating each function on its first call halves the load time (measured: from 16 to 8 ms).
   setFlagsFromString('--wasm-lazy-validation')
+  // With V8's default, Go's start alone gets code optimised, which costs an idle broker several MB.
+  setFlagsFromString('--wasm-tiering-budget=15000000')
   const bytes = readFileSync(url)
   const unpacked = url.pathname.endsWith('.br') ? zlib().brotliDecompressSync(bytes) : bytes
   const module = new WebAssembly.Module(unpacked)
