@@ -23,10 +23,10 @@ const archiveRows = 'produce,first-backup,transactions,tiered-folder,tiered-s3,r
 /** Each benchmark has its options, its rounds, and the minutes that they take on two cores. */
 export const releaseRuns: Readonly<Record<string, readonly [args: string, rounds: number, minutes: number]>> = {
   single: [`--only ${singleRows} --seconds 1 --side-rounds 3`, 7, 29],
-  cluster: [`--only ${clusterRows} --seconds 2 --failovers 3 --peer-failovers 1 --side-rounds 3`, 7, 6.4],
+  cluster: [`--only ${clusterRows} --seconds 2 --failovers 3 --peer-failovers 1 --side-rounds 3`, 7, 30],
   kafka: [`--only ${kafkaRows} --seconds 1 --side-rounds 3`, 7, 8],
   secure: ['--seconds 1', 5, 4],
-  typical: ['', 6, 10],
+  typical: ['', 6, 35],
   scaling: ['', 3, 0.7],
   groups: ['--only join,commits', 3, 2.6],
   transactions: ['--only commit-1,commit-50 --seconds 1', 3, 1.5],

@@ -24,6 +24,11 @@ export interface CompactionJob {
 
 /** Yield to the event loop at least this often, because native codecs free their memory only then. */
 const sliceBytes = 256 * 1024
+const sliceMs = 1
+/** Sorting small keys takes much time for few bytes. In the budget, a busy core counts as about 64 MiB/s. */
+const bytesPerBusyMs = 64 * 1024
+/** A thread that was paused or kept waiting must not sleep many times as long afterwards. */
+const maxBusyMs = 50
 
 export async function runCompaction(job: CompactionJob): Promise<CompactionResult> {
   installNativeCrc32c()
@@ -39,9 +44,11 @@ export async function runCompaction(job: CompactionJob): Promise<CompactionResul
       job.port.postMessage(value)
       isSwapped = (await once(job.port, 'message'))[0] === true
     }
-    if (handledBytes < sliceBytes) continue
-    const ownPauseMs = startedMs + (1000 * handledBytes) / rate[0]! - performance.now()
-    const pauseMs = budget.spend('compaction', handledBytes, ownPauseMs)
+    const busyMs = performance.now() - startedMs
+    if (handledBytes < sliceBytes && busyMs < sliceMs) continue
+    const ownPauseMs = (1000 * handledBytes) / rate[0]! - busyMs
+    const costBytes = Math.max(handledBytes, Math.min(busyMs, maxBusyMs) * bytesPerBusyMs)
+    const pauseMs = budget.spend('compaction', costBytes, ownPauseMs)
     await (pauseMs >= 1 ? delay(pauseMs) : nextTurn())
     handledBytes = 0
     startedMs = performance.now()
