@@ -84,7 +84,7 @@ function writerRows({ store, seconds, mib }: Sizes): Row<Places>[] {
       title: `1,000 records/s during a first backup of ${mib} MiB`,
       subjects: onAndOff,
       figures: { p99Ms: { title: 'P99, ms' }, seconds: { title: 'measured for, s', isDetail: true } },
-      aims: [{ figure: 'p99Ms', atMost: 2, over: overOff }],
+      aims: [{ figure: 'p99Ms', atMost: 1.5, over: overOff }],
       measure: onStage(store, (stage, isOn) => measureFirstBackup(stage, isOn, mib)),
     },
     {

@@ -187,7 +187,10 @@ function catchUpRow(given: Options): Row<Stage> {
       p99BeforeMs: { title: 'P99 before, ms' },
       p99MeanwhileMs: { title: 'P99 meanwhile, ms' },
     },
-    aims: [{ figure: 'inSyncSeconds', atMost: 15 }],
+    aims: [
+      { figure: 'inSyncSeconds', atMost: 15 },
+      { figure: 'p99MeanwhileMs', atMost: 1.5, over: { figure: 'p99BeforeMs' } },
+    ],
     roundsOf: () => given['catch-ups'],
     measure: ({ ours }, { subject }) => ours.get(subject)!.catchUp(given.away),
   }

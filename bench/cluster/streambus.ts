@@ -28,7 +28,8 @@ const beforeFaultMs = 500
 const inSyncLimitMs = 120_000
 const requestsAtOnce = 500
 const steadySeconds = 10
-const returnSeconds = 20
+/** A new cluster can't keep this rate until V8 has compiled it. */
+const catchUpWarmUpSeconds = 15
 
 type Load = Omit<LoadOptions, 'kind'>
 
@@ -105,7 +106,8 @@ export class StreamBusCluster implements ClusterSubject {
   /** At 20 MB/s. The time counts from the start of the process. Each P99 is the mean of those of single seconds. */
   async catchUp(awaySeconds: number): Promise<Figures> {
     const returnAt = steadySeconds + awaySeconds
-    const times = { warmUpSeconds: 3, seconds: returnAt + returnSeconds }
+    // The load has to outlast the catch-up.
+    const times = { warmUpSeconds: catchUpWarmUpSeconds, seconds: returnAt + awaySeconds + steadySeconds }
     let tookSeconds = 0
     const { timeline } = await this.produce({ ...paced(times), rate: 20_000, recordBytes: 1000 }, async (follower) => {
       await pause(steadySeconds * 1000)

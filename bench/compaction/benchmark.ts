@@ -35,7 +35,7 @@ export const benchmark = defineBenchmark({
       },
       aims: [
         { figure: 'addedMB', atMost: 256 },
-        { figure: 'p99Ms', atMost: 2, over: { figure: 'calmP99Ms' } },
+        { figure: 'p99Ms', atMost: 1.5, over: { figure: 'calmP99Ms' } },
       ],
       async measure({ root, folder }) {
         const data = mkdtempSync(join(folder, 'data-'))

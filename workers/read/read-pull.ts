@@ -15,9 +15,10 @@ const writer = new BodyWriter()
 
 export function readPull(reader: SegmentReader, { shard, ranges, memory }: ReadPull): PullRead {
   const bytes = new Uint8Array(memory)
+  const ends = new Map<number, number>()
   for (const range of ranges) {
     try {
-      if (!addRange(reader, range, bytes)) break
+      if (!addRange(reader, range, bytes, ends)) break
     } catch (error) {
       if (!StreamBusError.is(error)) throw error
       break
@@ -25,11 +26,11 @@ export function readPull(reader: SegmentReader, { shard, ranges, memory }: ReadP
   }
   const body = writer.take()
   copyBytes(body, bytes, 0)
-  return { kind: 'pullRead', shard, sizeBytes: body.length, reference: referenceTo(body) }
+  return { kind: 'pullRead', shard, sizeBytes: body.length, reference: referenceTo(body), ends }
 }
 
 /** Returns false if the body ends here. */
-function addRange(reader: SegmentReader, range: PullRange, scratch: Uint8Array): boolean {
+function addRange(reader: SegmentReader, range: PullRange, scratch: Uint8Array, ends: Map<number, number>): boolean {
   const { partitionId, path, rewrites } = range
   const maxBytes = scratch.length - writer.sizeBytes
   const found = reader.find(path, partitionId, { ...range, maxBytes }, rewrites)
@@ -41,6 +42,7 @@ function addRange(reader: SegmentReader, range: PullRange, scratch: Uint8Array):
     if (writer.sizeBytes + changeHeaderBytes + sizeBytes > scratch.length) return false
     if (baseOffset !== offset || recordCount === 0 || !batchCrcMatches(scratch, batch.view, at, sizeBytes)) return false
     writer.append(partitionId, scratch.subarray(at, at + sizeBytes))
+    ends.set(partitionId, batch.lastOffset + 1)
   }
   return true
 }

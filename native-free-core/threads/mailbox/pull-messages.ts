@@ -26,4 +26,6 @@ export interface PullRead {
   readonly shard: number
   readonly sizeBytes: number
   readonly reference: Uint8Array
+  /** For each partition in the body, the offset after its last batch. */
+  readonly ends: ReadonlyMap<number, number>
 }

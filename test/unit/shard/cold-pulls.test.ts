@@ -23,26 +23,45 @@ function source(seed: number, keyCount = 1e6) {
   const pullAnswers = new PullResponder(2000, 1e6, (message) => errors.push(message))
   const budget = new BackgroundBudget(() => 1e6)
   let answer
-  const port = { budget, readPull: (request) => pulls.finish(readPull(new SegmentReader(topic.disk), request)) }
+  const readOffsets: number[] = []
+  const port = {
+    budget,
+    readPull(request) {
+      readOffsets.push(request.ranges[0]?.offset)
+      pulls.finish(readPull(new SegmentReader(topic.disk), request))
+    },
+  }
   const move = { phase: 'copying' }
   const image: any = { partitionById: () => ({ partition: { move } }) }
   const pulls = new ColdPulls({ shard, pullAnswers, image }, port, ({ content }: any) => {
     answer = pullAnswers.answer(content.bounds, (id) => shard.partitions.get(id), 7)
   })
-  function pull(highWatermark: number, meanwhile: () => unknown = () => undefined) {
+  function pull(highWatermark: number, meanwhile: () => unknown = () => undefined, { nowMs = 0, from = 2 } = {}) {
     const content = {
       kind: 'pull',
       imageVersion: 0,
       bounds: [{ partitionId: 1, logStartOffset: 0, highWatermark }],
     } as const
     answer = undefined
-    pulls.receive({ slot: 0, setId: 0, from: 2, to: 1, content }, content)
-    pulls.step(0)
-    meanwhile()
-    pulls.deliverRead()
-    return answer && { ...answer, isCold: answer.body.buffer instanceof SharedArrayBuffer }
+    pulls.receive({ slot: 0, setId: 0, from, to: 1, content }, content)
+    pulls.deliverRead(nowMs)
+    if (answer === undefined) {
+      pulls.step(nowMs)
+      meanwhile()
+      pulls.deliverRead(nowMs)
+    }
+    const isCold = answer?.body.buffer instanceof SharedArrayBuffer
+    const sent = answer && { ...answer, body: answer.body.slice(), isCold }
+    pulls.step(nowMs)
+    return sent
   }
-  return { topic, shard, errors, budget, move, pulls, pull }
+  return { topic, shard, errors, budget, move, pulls, pull, readOffsets }
+}
+
+function offsetsOf({ body }): { start: number; end: number } {
+  const batches: RecordBatchView[] = []
+  readChanges(body, { append: (_, bytes) => void batches.push(new RecordBatchView(bytes)), logStart: () => undefined })
+  return { start: batches[0].baseOffset, end: batches.at(-1)!.lastOffset + 1 }
 }
 
 describe('pulls of records that are in segments', () => {
@@ -74,6 +93,40 @@ describe('pulls of records that are in segments', () => {
     expect(pull(0).isCold).to.equal(true)
     expect(pull(0, () => (shard.rewrites.of = () => 999)).isCold).to.equal(false)
     expect(pull(0, () => shard.partitions.delete(1)).body).to.have.length(0)
+  })
+
+  describe('are read ahead', () => {
+    function afterTwoPulls() {
+      const made = source(1)
+      const second = offsetsOf(made.pull(0)).end
+      const third = offsetsOf(made.pull(second)).end
+      expect(made.readOffsets).to.deep.equal([0, second, third])
+      made.readOffsets.length = 0
+      return { ...made, second, third }
+    }
+
+    it('for a single copy, and each range once', () => {
+      const { pull, third, readOffsets } = afterTwoPulls()
+      expect(offsetsOf(pull(third)).start).to.equal(third)
+      expect(readOffsets).not.to.include(third)
+    })
+
+    it('in vain if the copy asks for other records', () => {
+      const { pull, second } = afterTwoPulls()
+      expect(offsetsOf(pull(second)).start).to.equal(second)
+    })
+
+    it('in vain if the copy asks late', () => {
+      const { pull, third, readOffsets } = afterTwoPulls()
+      expect(offsetsOf(pull(third, undefined, { nowMs: 1001 })).start).to.equal(third)
+      expect(readOffsets[0]).to.equal(third)
+    })
+
+    it('for nobody while copies take turns', () => {
+      const { pull, readOffsets } = source(1)
+      for (const from of [2, 3, 2, 3]) pull(0, undefined, { from })
+      expect(readOffsets).to.deep.equal([0, 0, 0, 0])
+    })
   })
 
   it('never pass on a damaged batch', () => {

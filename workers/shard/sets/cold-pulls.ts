@@ -1,6 +1,6 @@
 /**
  * Holds a request for records that are in segments, until the budget allows it and the read thread has read them.
- * The request then takes its usual way, on which PullResponder finds the body.
+ * The request then takes its usual way, on which PullResponder finds the body. While that travels, the next is read.
  * Runs on: shard worker. Touches: the port to main, the background budget.
  */
 import type { PeerMessage, PullRequest } from '#core/cluster/replica-set/peer-message.js'
@@ -14,12 +14,24 @@ export interface BackgroundPort {
   readPull(request: Pick<ReadPull, 'ranges' | 'memory'>): void
 }
 
+type Bounds = PullRequest['bounds']
+
 interface Pull {
   readonly message: PeerMessage
-  readonly request: PullRequest
+  readonly bounds: Bounds
+}
+
+interface Read {
+  readonly bounds: Bounds
+  readonly ranges: readonly PullRange[]
+  readonly expiresMs: number
+  result: PullRead | undefined
 }
 
 const maxRanges = 256
+const never = Number.POSITIVE_INFINITY
+/** What was read ahead is dropped if its request takes longer than this. */
+const maxAheadMs = 1000
 
 export class ColdPulls {
   private readonly context: Pick<SetContext, 'shard' | 'pullAnswers' | 'image'>
@@ -27,8 +39,10 @@ export class ColdPulls {
   private readonly deliver: (message: PeerMessage) => void
   /** Oldest first. A repeated request replaces the one that waits. */
   private readonly waiting = new Map<string, Pull>()
-  private reading: (Pull & { readonly ranges: readonly PullRange[] }) | undefined
-  private read: PullRead | undefined
+  private read: Read | undefined
+  /** The request that is expected next. Requests of several copies overlap anyway, so only a single one gets this. */
+  private expected: Bounds | undefined
+  private lastKey = ''
   private memory: SharedArrayBuffer | undefined
   private resumeMs = 0
   private paidBytes = 0
@@ -40,19 +54,18 @@ export class ColdPulls {
   }
 
   get isReading(): boolean {
-    return this.reading !== undefined
+    return this.read !== undefined && this.read.result === undefined
   }
 
   get dueMs(): number {
-    if (this.read !== undefined) return 0
-    return this.waiting.size === 0 || this.isReading ? Number.POSITIVE_INFINITY : this.resumeMs
+    return this.waiting.size === 0 || this.isReading ? never : this.resumeMs
   }
 
-  receive(message: PeerMessage, request: PullRequest): void {
-    const move = this.context.image.partitionById(request.bounds[0]?.partitionId ?? -1)?.partition.move
+  receive(message: PeerMessage, { bounds }: PullRequest): void {
+    const move = this.context.image.partitionById(bounds[0]?.partitionId ?? -1)?.partition.move
     // Producers are waiting for a move that is closing.
-    if (move?.phase === 'closing' || this.rangesOf(request, 1).length === 0) this.deliver(message)
-    else this.waiting.set(`${message.from}/${request.bounds[0]!.partitionId}`, { message, request })
+    if (move?.phase === 'closing' || this.rangesOf(bounds, 1).length === 0) this.deliver(message)
+    else this.waiting.set(`${message.from}/${bounds[0]!.partitionId}`, { message, bounds })
   }
 
   /** Call it after the sets have had their turn, because it takes back the last body's memory. */
@@ -61,39 +74,42 @@ export class ColdPulls {
     const unpaidBytes = pullAnswers.answeredBytes - this.paidBytes
     if (unpaidBytes > 0) this.resumeMs = nowMs + this.port.budget.spend('catch-up', unpaidBytes)
     this.paidBytes += unpaidBytes
-    if (nowMs < this.dueMs || this.isReading) return
-    const [key, pull] = this.waiting.entries().next().value!
-    this.waiting.delete(key)
+    if (this.read !== undefined || (this.waiting.size === 0 && this.expected === undefined)) return
+    const [pull] = this.waiting.values()
+    const bounds = pull?.bounds ?? this.expected!
+    const ranges = this.rangesOf(bounds, maxRanges)
+    this.expected = undefined
+    this.read = { bounds, ranges, expiresMs: pull === undefined ? nowMs + maxAheadMs : never, result: undefined }
     pullAnswers.prepare(undefined)
-    this.reading = { ...pull, ranges: this.rangesOf(pull.request, maxRanges) }
-    this.memory ??= new SharedArrayBuffer(pullAnswers.maxBytes)
-    this.port.readPull({ ranges: this.reading.ranges, memory: this.memory })
+    this.port.readPull({ ranges, memory: (this.memory ??= new SharedArrayBuffer(pullAnswers.maxBytes)) })
   }
 
-  finish(read: PullRead): void {
-    this.read = read
+  finish(result: PullRead): void {
+    this.read!.result = result
   }
 
-  deliverRead(): void {
-    if (this.read === undefined) return
-    const { sizeBytes, reference } = this.read
+  deliverRead(nowMs: number): void {
+    const { read, waiting } = this
+    if (read?.result === undefined || nowMs < this.dueMs) return
+    const [key, { message, bounds }] = waiting.entries().next().value!
+    this.read = undefined
+    if (nowMs > read.expiresMs || !haveSameEnds(read.bounds, bounds)) return
+    waiting.delete(key)
     const { shard, pullAnswers } = this.context
-    const { message, request, ranges } = this.reading!
-    this.reading = this.read = undefined
+    const { ranges } = read
+    const { sizeBytes, reference, ends } = read.result
     const isUnchanged = ranges.every(({ partitionId, rewrites }) => shard.rewrites.of(partitionId) === rewrites)
     // The shard fills a short body up with what is in its memory. Only such an answer can end a catch-up.
-    const isUsed = isUnchanged && sizeBytes >= pullAnswers.maxBytes / 4
-    if (isUsed)
-      pullAnswers.prepare({
-        bounds: request.bounds,
-        ranges,
-        reference,
-        body: new Uint8Array(this.memory!, 0, sizeBytes),
-      })
+    if (isUnchanged && sizeBytes >= pullAnswers.maxBytes / 4) {
+      pullAnswers.prepare({ bounds, ranges, reference, body: new Uint8Array(this.memory!, 0, sizeBytes) })
+      const next = bounds.map((one) => ({ ...one, highWatermark: ends.get(one.partitionId) ?? one.highWatermark }))
+      if (key === this.lastKey) this.expected = next
+    }
+    this.lastKey = key
     this.deliver(message)
   }
 
-  private rangesOf({ bounds }: PullRequest, maxCount: number): PullRange[] {
+  private rangesOf(bounds: Bounds, maxCount: number): PullRange[] {
     const { partitions, rewrites } = this.context.shard
     const ranges: PullRange[] = []
     for (const { partitionId, highWatermark: offset } of bounds) {
@@ -108,4 +124,10 @@ export class ColdPulls {
     }
     return ranges
   }
+}
+
+function haveSameEnds(one: Bounds, other: Bounds): boolean {
+  const isSame = ({ partitionId, highWatermark }: Bounds[number], at: number): boolean =>
+    other[at]!.partitionId === partitionId && other[at]!.highWatermark === highWatermark
+  return one.length === other.length && one.every(isSame)
 }

@@ -232,7 +232,7 @@ export class ReplicaSets implements SetContext, ReplicaSetHost, PeerReceiver {
     if (running.length > 1) running.push(running.shift()!)
     try {
       this.network.drain(this)
-      this.coldPulls?.deliverRead()
+      this.coldPulls?.deliverRead(nowMs)
       for (const set of running) set.beforeWrite(nowMs)
       this.moves.beforeWrite(nowMs)
       this.coldPulls?.step(nowMs)
