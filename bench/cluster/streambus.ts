@@ -125,7 +125,8 @@ export class StreamBusCluster implements ClusterSubject {
     }
     return {
       inSyncSeconds: tookSeconds,
-      p99BeforeMs: p99Between(0, steadySeconds),
+      // The first second includes the start of the measurement.
+      p99BeforeMs: p99Between(1, steadySeconds),
       p99MeanwhileMs: p99Between(returnAt, returnAt + Math.ceil(tookSeconds)),
     }
   }
