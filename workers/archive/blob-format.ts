@@ -8,7 +8,7 @@
  * Each blob has a key of its own, derived from its salt, so the nonce can be constant. `key` may hold several keys of
  * 32 bytes, one after another. The first encrypts, and any decrypts.
  */
-import { createCipheriv, createDecipheriv, createHash, createHmac, randomBytes } from 'node:crypto'
+import { createCipheriv, createDecipheriv, createHash, createHmac, randomBytes, subtle } from 'node:crypto'
 import { gunzipSync, gzipSync } from 'node:zlib'
 import { withReason } from '#core/base/errors/error-reasons.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
@@ -38,6 +38,11 @@ export function hashOf(parts: readonly Uint8Array[]): string {
   const hash = createHash('sha256')
   for (const part of parts) hash.update(part)
   return hash.digest('hex').slice(0, 32)
+}
+
+/** The same on a thread of libuv's pool, which gets a copy of the bytes. */
+export async function pooledHashOf(bytes: Uint8Array): Promise<string> {
+  return Buffer.from(await subtle.digest('SHA-256', bytes)).toString('hex', 0, 16)
 }
 
 /** Called after each slice of long work. It resolves when the work may go on. */

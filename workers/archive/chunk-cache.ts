@@ -10,6 +10,7 @@ import { Account } from '#core/frontend/fair/account.js'
 import { AsyncGate } from '#core/frontend/shards/async-gate.js'
 import type { CachedChunk } from '#core/threads/mailbox/archive-messages.js'
 import { batchesIn } from './batches.js'
+import { pooledHashOf } from './blob-format.js'
 import type { ArchiveHost } from './host.js'
 import type { Objects } from './objects.js'
 
@@ -93,7 +94,9 @@ export class ChunkCache {
     const download = async (): Promise<void> => {
       this.loadingCount++
       try {
-        const bytes = await this.downloads.run(this.accountOf(partitionId), () => this.objects.payload(row))
+        // Hashing here would limit all readers to one core, and hold up the backups.
+        const load = (): Promise<Buffer> => this.objects.payload(row, pooledHashOf)
+        const bytes = await this.downloads.run(this.accountOf(partitionId), load)
         for (const batch of batchesIn(bytes)) if (batch.baseOffset < restoredEnd) batch.partitionLeaderEpoch = 0
         this.store(partitionId, row, slot, batchesBelow(bytes, row.endOffset))
       } catch (error) {

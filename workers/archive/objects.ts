@@ -22,6 +22,9 @@ export const rowsPerPage = 256
 const cachedPages = 32
 const cachedPacks = 4
 
+type ObjectRef = Partial<BlobRef> & { readonly name: string }
+type Hasher = (bytes: Uint8Array) => Promise<string>
+
 /** Keeps the results that were asked for last. A failure is not kept. */
 class Recent<Value> {
   private readonly values = new Map<string, Promise<Value>>()
@@ -91,14 +94,14 @@ export class Objects {
   }
 
   /** Returns the stored bytes. Throws ARCHIVE_DAMAGED if they are missing or have another hash. */
-  async sealed({ name, position, sizeBytes, hash }: Partial<BlobRef> & { readonly name: string }): Promise<Uint8Array> {
+  async sealed({ name, position, sizeBytes, hash }: ObjectRef, hasher?: Hasher): Promise<Uint8Array> {
     const bytes = await (position === undefined ? this.store.get(name) : this.part(name, position, sizeBytes!))
     if (bytes === undefined) throw new StreamBusError('ARCHIVE_DAMAGED', `${this.store.url} lacks ${name}`)
-    const isSound = (some: Uint8Array): boolean => hashOf([some]) === (hash ?? name.slice(name.lastIndexOf('-') + 1))
-    if (isSound(bytes)) return bytes
+    const expected = hash ?? name.slice(name.lastIndexOf('-') + 1)
+    if ((hasher === undefined ? hashOf([bytes]) : await hasher(bytes)) === expected) return bytes
     // The bytes may have been changed on their way.
     const again = await this.store.get(name, position === undefined ? undefined : { position, sizeBytes: sizeBytes! })
-    if (again !== undefined && isSound(again)) return again
+    if (again !== undefined && hashOf([again]) === expected) return again
     throw new StreamBusError('ARCHIVE_DAMAGED', `${name} in ${this.store.url} is damaged: its hash does not match`)
   }
 
@@ -109,8 +112,8 @@ export class Objects {
     return pack && Buffer.from(pack.subarray(position, position + sizeBytes))
   }
 
-  async payload(ref: Partial<BlobRef> & { readonly name: string }): Promise<Buffer> {
-    return unseal(await this.sealed(ref), this.key, `${ref.name} in ${this.store.url}`)
+  async payload(ref: ObjectRef, hasher?: Hasher): Promise<Buffer> {
+    return unseal(await this.sealed(ref, hasher), this.key, `${ref.name} in ${this.store.url}`)
   }
 
   async json<Value>(name: string): Promise<Value> {
