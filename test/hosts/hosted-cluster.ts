@@ -8,6 +8,7 @@ import { once } from 'node:events'
 import { closeSync, openSync, writeFileSync } from 'node:fs'
 import { get } from 'node:https'
 import { join } from 'node:path'
+import { text as textOf } from 'node:stream/consumers'
 import { fileURLToPath } from 'node:url'
 import type { ClusterDocument } from '#core/cluster/status/cluster-document.js'
 import type { BrokerConfig } from '#core/base/config/broker-config.js'
@@ -113,6 +114,13 @@ export class HostedCluster {
       request.on('response', (response) => resolve(response.resume().statusCode!))
       request.on('error', () => resolve('no answer'))
     })
+  }
+
+  async shardLinksOf(brokerId: number): Promise<number> {
+    const headers = { authorization: `Bearer ${this.access.token}` }
+    const options = { ...this.access.tls, headers, agent: false, signal: AbortSignal.timeout(answerMs) }
+    const [response] = await once(get(`https://${nameOf(brokerId)}:${port}/metrics`, options), 'response')
+    return Number(/^streambus_shard_links\S* (\d+)/m.exec(await textOf(response))![1])
   }
 
   /** Uses a new connection, to this broker only. */

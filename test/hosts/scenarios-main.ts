@@ -53,6 +53,9 @@ async function play(cluster: HostedCluster, name: FaultName): Promise<void> {
   const clients = new Clients(cluster, name, scene.victim)
   await clients.start()
   await untilProgress('before the fault', clients)
+  // Otherwise the fault would meet only the brokers' shared connections. An offer may pause for a minute after a fault.
+  const lacksLinks = async () => ((await cluster.shardLinksOf(scene.victim)) > 0 ? undefined : 'it has none')
+  await waitFor('the victim has a shard link', lacksLinks, 90_000)
   takeGaps(clients)
 
   await fault.inflict(scene)
