@@ -44,6 +44,7 @@ import type { MachineMakers } from '#workers/shard/coordinators.js'
 import type { Completion } from '#core/storage/replica/completions.js'
 import { IncomingBatch } from '#workers/shard/incoming-batch.js'
 import { type OpenedShard, openShard } from '#workers/shard/open-shard.js'
+import type { BackgroundPort } from '#workers/shard/sets/cold-pulls.js'
 import { noJournalSpace, Origin } from '#workers/shard/partition.js'
 import type { Replication } from '#workers/shard/sets/set-context.js'
 import { recoverDataFolder } from '#workers/shared/recovery.js'
@@ -75,6 +76,7 @@ export interface InlineOptions {
   /** In place of the real coordinators. */
   readonly machines?: MachineMakers
   readonly replication?: Replication
+  readonly backgroundOf?: (shard: number) => BackgroundPort | undefined
   /** In a cluster. */
   readonly holder?: Holder
   readonly log?: (level: 'info' | 'warn' | 'error', message: string) => void
@@ -174,6 +176,7 @@ export class InlineBroker {
     const { maxOpenedAtOnce } = this.options
     const bounds = {
       replication,
+      background: this.options.backgroundOf?.(settings.shard),
       journalBytes,
       ...(maxReplayBytes === undefined ? {} : { maxReplayBytes }),
       ...(maxOpenedAtOnce === undefined ? {} : { maxOpenedAtOnce }),

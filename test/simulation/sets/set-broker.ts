@@ -16,6 +16,7 @@ import { type Fault, MemoryDisk, type Operation } from '../../../bench/support/m
 import type { Random } from '../../../bench/support/random.js'
 import { InlineBroker } from '../../../bench/support/inline-shard.js'
 import type { MachineMakers } from '#workers/shard/coordinators.js'
+import { SetReads } from './set-reads.js'
 
 export type Crash = 'power cut' | 'kill'
 
@@ -49,6 +50,9 @@ export class SetBroker {
   maxShards = 2
   /** From its next start on. */
   journalBytes: number
+  /** Without it, the shards read segments for other copies themselves. */
+  hasReadThread = false
+  private reads: SetReads | undefined
   makeMachines: () => MachineMakers = () => ({ __consumer_offsets: () => new KeyValueMachine() })
   private clockMs = 1_700_000_000_000
   private planned: { calls: number; readonly fault: Crash | 'EIO'; readonly downMs: number } | undefined
@@ -160,6 +164,7 @@ export class SetBroker {
       if (run === undefined) return this.start()
       if (image !== this.image && nowMs >= this.oldImageUntilMs) run.apply((this.image = image))
       if (this.options.random.chance(0.01)) for (const { shard } of run.shards) shard.applyRetention(this.clockMs)
+      this.reads?.turn(run, this.clockMs)
       run.turnAt(this.clockMs, nowMs < this.slowSyncsUntilMs ? 'waits' : 'runs')
       this.overwriteReceived(run)
       this.report(run)
@@ -180,7 +185,9 @@ export class SetBroker {
     const { random, replication } = this.options
     const shardCount = random.between(1, this.maxShards)
     const machines = this.makeMachines()
-    const options = { disk, random, image, shardCount, journalBytes, replication, holder, machines }
+    this.reads = this.hasReadThread ? new SetReads(disk, random) : undefined
+    const backgroundOf = (shard: number) => this.reads?.portOf(shard)
+    const options = { disk, random, image, shardCount, journalBytes, replication, holder, machines, backgroundOf }
     // With one shard, every partition waits to be opened, as most of very many do.
     this.run = new InlineBroker(shardCount === 1 ? { ...options, maxOpenedAtOnce: 0 } : options, this.clockMs)
   }

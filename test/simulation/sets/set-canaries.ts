@@ -20,6 +20,7 @@ import type { SetPoint } from '#core/cluster/replica-set/set-point.js'
 import type { SetEntry, SetRecord } from '#core/cluster/replica-set/set-record.js'
 import { SetReplay } from '#core/cluster/replica-set/set-replay.js'
 import { Partition } from '#workers/shard/partition.js'
+import { ColdPulls } from '#workers/shard/sets/cold-pulls.js'
 import { PartitionMoves } from '#workers/shard/sets/partition-moves.js'
 import { Settler } from '#workers/shard/settler.js'
 import { SetPartitions } from '#workers/shard/sets/set-partitions.js'
@@ -94,6 +95,11 @@ const mistakes: Readonly<Record<string, SetCanary['apply']>> = {
     return facts
   }),
   'snapshot-before-all-is-pulled': () => patchGetter(FollowerCatchUp.prototype, 'isComplete', () => true),
+  'read-ahead-answers-another-request': around(ColdPulls, 'deliverRead', (pulls, real, nowMs) => {
+    const [pull] = pulls['waiting'].values()
+    if (pull && pulls['read']) Object.assign(pulls['read'], { bounds: pull.bounds })
+    real(nowMs)
+  }),
   'snapshot-lacks-a-partition': around(
     SetPartitions,
     'answerPull',

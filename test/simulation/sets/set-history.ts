@@ -68,6 +68,7 @@ class SetHistory {
 
   constructor(random: Random) {
     this.cluster = new SetCluster(random, random.pick([3, 3, 4, 4, 5]), random.pick([128, 256, 1024]) * 1024)
+    for (const broker of this.cluster.brokers) broker.hasReadThread = true
     this.createTopic('lasting', 4)
     this.createTopic('single', this.cluster.brokers.length)
   }
