@@ -438,9 +438,15 @@ export async function restoreConstants(path) {
   const declaration = /^var (?!init_|require_|__)([\w$]+) = /gm
   /** @type {(assigned: Set<string>) => string} */
   const except = (assigned) => code.replace(declaration, (all, name) => (assigned.has(name) ? all : `const ${name} = `))
-  const { warnings } = await transform(except(new Set()), { logOverride: { 'assign-to-constant': 'warning' } })
-  const assignments = warnings.filter(({ id }) => id === 'assign-to-constant')
-  writeFileSync(path, except(new Set(assignments.map(({ text }) => text.split('"')[1]))))
+  const trial = except(new Set())
+  const options = { logOverride: { 'assign-to-constant': 'warning' }, supported: { 'template-literal': false } }
+  const { warnings, code: withoutTemplates } = await transform(trial, options)
+  // A template has a line that looks like a declaration. Its text must stay as it is.
+  if (withoutTemplates.match(/^const /gm)?.length !== trial.match(/^const /gm)?.length) return
+  const assigned = warnings.filter(({ id }) => id === 'assign-to-constant').map(({ text }) => text.split('"')[1])
+  // A compiled enum reads its variable before that has a value.
+  const enums = Array.from(code.matchAll(/\)\(([\w$]+) \|\| \{\}\)/g), ([, name]) => name)
+  writeFileSync(path, except(new Set([...assigned, ...enums])))
 }
 
 /**
