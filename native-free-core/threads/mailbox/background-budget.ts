@@ -6,7 +6,7 @@
 
 const MiB = 1 << 20
 
-/** Each kind of work keeps its least rate. A job stops giving way once that has delayed it by `maxDelayMs`. */
+/** The least rate limits each pause. A job stops giving way once that has delayed it by `maxDelayMs`. */
 export const backgroundWork = {
   backup: { index: 0, leastBytesPerSecond: 16 * MiB, maxDelayMs: 300_000 },
   compaction: { index: 1, leastBytesPerSecond: 8 * MiB, maxDelayMs: 60_000 },

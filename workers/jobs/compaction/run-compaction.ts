@@ -10,6 +10,7 @@ import { openBackgroundBudget } from '../../shared/background-budget.js'
 import { loadDisk } from '../../shared/disk.js'
 import { installNativeCrc32c } from '../../shared/native-crc32c.js'
 import { compact } from './compact.js'
+import { CompactionPace } from './compaction-pace.js'
 
 export interface CompactionJob {
   readonly kind: 'compact'
@@ -25,15 +26,11 @@ export interface CompactionJob {
 /** Yield to the event loop at least this often, because native codecs free their memory only then. */
 const sliceBytes = 256 * 1024
 const sliceMs = 1
-/** Sorting small keys takes much time for few bytes. In the budget, a busy core counts as about 64 MiB/s. */
-const bytesPerBusyMs = 64 * 1024
-/** A thread that was paused or kept waiting must not sleep many times as long afterwards. */
-const maxBusyMs = 50
 
 export async function runCompaction(job: CompactionJob): Promise<CompactionResult> {
   installNativeCrc32c()
   const rate = new Float64Array(job.bytesPerSecond)
-  const budget = openBackgroundBudget(job.budget)
+  const pace = new CompactionPace(openBackgroundBudget(job.budget))
   const work = compact(await loadDisk(job), job.plan)
   let [handledBytes, startedMs, isSwapped] = [0, performance.now(), true]
   for (;;) {
@@ -46,10 +43,8 @@ export async function runCompaction(job: CompactionJob): Promise<CompactionResul
     }
     const busyMs = performance.now() - startedMs
     if (handledBytes < sliceBytes && busyMs < sliceMs) continue
-    const ownPauseMs = (1000 * handledBytes) / rate[0]! - busyMs
-    const costBytes = Math.max(handledBytes, Math.min(busyMs, maxBusyMs) * bytesPerBusyMs)
-    const pauseMs = budget.spend('compaction', costBytes, ownPauseMs)
-    await (pauseMs >= 1 ? delay(pauseMs) : nextTurn())
+    const pauseMs = pace.pauseMsAfter(handledBytes, busyMs, rate[0]!)
+    await (pauseMs > 0 ? delay(pauseMs) : nextTurn())
     handledBytes = 0
     startedMs = performance.now()
   }
