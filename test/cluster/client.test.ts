@@ -11,6 +11,7 @@ import { fetchOffsets } from '#src/client/processing/group-calls.js'
 import { metadataCall } from '#src/client/topics.js'
 import type { LocalBroker } from '#src/tools/local-cluster/local-broker.js'
 import type { LocalCluster } from '#src/tools/local-cluster/local-cluster.js'
+import { runCli } from '../support/run-cli.js'
 import { until } from '../support/until.js'
 import { startLocalCluster } from '../support/test-clusters.js'
 
@@ -115,6 +116,21 @@ describe('a client that knows one broker of a cluster', () => {
       }
     })
   }
+
+  it('benchmarks a compacted topic with keys, and names the refusal without them', async () => {
+    await observer.admin().createTopic({ name: 'table', partitions, configs: { 'cleanup.policy': 'compact' } })
+    const load = { kind: 'produce', topic: 'table', rate: 500, seconds: 0.2, maxLatenessMs: 1e6 } as const
+    const result = await runLoad({ servers: cluster.servers }, { ...load, keys: 2 })
+    expect(result.records).to.include({ acknowledged: 100, failed: 0, lost: 0 })
+    const error = await runLoad({ servers: cluster.servers }, load).catch((thrown) => thrown)
+    expect(error.name).to.equal('INVALID_RECORD')
+  })
+
+  it('says which broker has taken a setting', async () => {
+    const { server } = cluster.brokers[1]!
+    const { stderr } = await runCli(['broker', 'config', 'set', 'catchUpBytesPerSecond=256MiB', '--server', server])
+    expect(stderr).to.contain(`only the broker at ${server} has changed; --cluster changes all`)
+  })
 
   it('finishes a benchmark whose broker is killed, reports the gap, and sees the new leader', async () => {
     const [before] = await inSync('first')

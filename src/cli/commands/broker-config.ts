@@ -50,7 +50,9 @@ export async function setBrokerConfig(
     const current = new Map(before.map(({ key, value }) => [key, itemsOf(value)]))
     if (cluster) return setForCluster(invocation, client, changes, unset, current)
     const answer = await client.admin().alterBrokerConfig({ ...reset, ...merged(changes, current) })
-    return { entries: answer.entries, notes: [answer.note], removed: removedBy(answer.entries, current) }
+    const scope = `only the broker at ${client.server} has changed; --cluster changes all`
+    const notes = client.connection.isInCluster ? [answer.note, scope] : [answer.note]
+    return { entries: answer.entries, notes, removed: removedBy(answer.entries, current) }
   })
   print(invocation, entries)
   for (const [key, items] of removed) notice(invocation, `removed from ${key}: ${items.join(', ')}`)

@@ -107,7 +107,7 @@ export class DeliveringDriver implements Driver {
   }
 
   get firstError(): string | undefined {
-    return this.readError ?? this.producing.find(({ firstError }) => firstError !== undefined)?.firstError
+    return this.readError ?? this.producing.find(({ firstError }) => firstError !== undefined)?.firstError?.message
   }
 
   async prepare(): Promise<void> {

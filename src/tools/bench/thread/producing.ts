@@ -3,6 +3,7 @@
  * value per record.
  * Runs on: load threads. Touches: its connections, the thread's memory.
  */
+import type { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { StickyPartitioner } from '#core/client/partitioner.js'
 import { type Client, connect, type DeliveryReport, type Producer } from '#src/client/index.js'
 import { clockMs } from '../clock.js'
@@ -22,7 +23,7 @@ const recordsPerLook = 500
 export class ProducingConnection {
   readonly tag: number
   readonly values: ValuePool
-  firstError: string | undefined
+  firstError: StreamBusError | undefined
   private client: Client | undefined
   private producer: Producer | undefined
   private readonly data: LoadThreadData
@@ -64,13 +65,15 @@ export class ProducingConnection {
       onDelivery: (report) => this.answered(report),
     })
     const { producer, values } = this
+    // A compacted topic needs a key.
+    const key = plan.keys === 0 ? null : `first-${this.tag}`
     for (const { topic, partition } of places) {
-      const isTaken = producer.write({ topic, partition, value: values.next(notDue) })
+      const isTaken = producer.write({ topic, partition, key, value: values.next(notDue) })
       // Values are reused, so flush any that are waiting for their topic's look-up first.
       if (!isTaken) await producer.flush()
     }
     await producer.flush()
-    if (this.firstError !== undefined) throw new Error(this.firstError)
+    if (this.firstError !== undefined) throw this.firstError
   }
 
   private answered({ topic, partition, baseOffset, recordCount, retryCount, error }: DeliveryReport): void {
@@ -81,7 +84,7 @@ export class ProducingConnection {
       this.ranges[place]!.add(baseOffset, recordCount)
     } else {
       memory.add(Counter.failed, recordCount)
-      this.firstError ??= error.message
+      this.firstError ??= error
     }
     const nowMs = clockMs()
     // At full speed the places take turns, so a gap in one place counts only if its batch was retried.
@@ -197,7 +200,7 @@ export class ProducingDriver implements Driver {
   }
 
   get firstError(): string | undefined {
-    return this.connections.find(({ firstError }) => firstError !== undefined)?.firstError
+    return this.connections.find(({ firstError }) => firstError !== undefined)?.firstError?.message
   }
 
   async prepare(): Promise<void> {
