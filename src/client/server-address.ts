@@ -19,11 +19,12 @@ export interface ServerAddress {
  * a scheme means wss://. Throws USAGE.
  */
 export function parseServerAddress(server: string, isSecure = false): ServerAddress {
-  const match = /^(?:(wss?):\/\/)?(\[[0-9a-fA-F:.%]+\]|[^\s:/?#[\]]+)(?::(\d{1,5}))?\/?$/.exec(server.trim())
+  // A broker's id or a port alone is refused. It would count as an IPv4 address in 0.0.0.0/8, which no machine has.
+  const match = /^(?![1-9]\d{0,4}$)(?:(wss?):\/\/)?(\[[0-9a-fA-F:.%]+\]|[^\s:/?#[\]]+)(?::(\d{1,5}))?\/?$/.exec(
+    server.trim(),
+  )
   const port = Number(match?.[3] ?? defaultPort)
-  // A broker's id or a port alone would count as an IPv4 address in 0.0.0.0/16, which no machine has.
-  const isSmallNumber = /^\d+$/.test(server.trim()) && isPort(Number(server))
-  if (match === null || !isPort(port) || isSmallNumber) {
+  if (match === null || port < 1 || port > 65_535) {
     throw new StreamBusError('USAGE', `"${server}" is no address of a broker`, {
       remedy: `Give HOST:PORT with a port of 1 to 65535, such as ${defaultServer}; with TLS wss://HOST:PORT.`,
     })
@@ -32,10 +33,6 @@ export function parseServerAddress(server: string, isSecure = false): ServerAddr
   const isWss = match[1] === undefined ? isSecure : match[1] === 'wss'
   if (isWss) return { url: `wss://${hostAndPort}/`, isSecure: true, text: `wss://${hostAndPort}` }
   return { url: `ws://${hostAndPort}/`, isSecure: false, text: hostAndPort }
-}
-
-function isPort(number: number): boolean {
-  return number >= 1 && number <= 65_535
 }
 
 /** A client's brokers, which are tried in turn. */
