@@ -19,7 +19,7 @@ export interface ServerAddress {
  * a scheme means wss://. Throws USAGE.
  */
 export function parseServerAddress(server: string, isSecure = false): ServerAddress {
-  // A broker's id or a port alone is refused. It would count as an IPv4 address in 0.0.0.0/8, which no machine has.
+  // The look-ahead refuses a broker's id or a port alone: URLs read such a number as an address in 0.0.0.0/8.
   const match = /^(?![1-9]\d{0,4}$)(?:(wss?):\/\/)?(\[[0-9a-fA-F:.%]+\]|[^\s:/?#[\]]+)(?::(\d{1,5}))?\/?$/.exec(
     server.trim(),
   )
