@@ -9,6 +9,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type Broker, startBroker } from '#src/broker/start-broker.js'
 import { type Client, connect } from '#src/client/index.js'
+import { stretchedEnv } from '../support/patient-time.js'
 import { cliOnPty, endPtys, Pty, type PtyOptions, whyNoPty } from '../support/pty.js'
 import { root } from '../tidy/source-tree.js'
 
@@ -153,6 +154,8 @@ describe('command line on a terminal', function () {
     chmodSync(program, 0o755)
     writeFileSync(join(folder, 'inputrc'), 'set enable-bracketed-paste off\nset bell-style none\n')
     const env = {
+      // Completion offers no topics if the broker takes half a second, which a busy machine can cause.
+      ...stretchedEnv,
       PATH: `${folder}:${process.env['PATH']}`,
       STREAMBUS_SERVER: `127.0.0.1:${broker.port}`,
       PS1: '> ',
