@@ -7,6 +7,7 @@ import { choiceRow, type ConfigRow, expectationOf, integerRow, isRatio } from '.
 import { isKafkaValue, kafkaExpectationOf, kafkaSettingOf } from './kafka-topic-settings.js'
 import { isQuantityUnit, parseQuantity } from './quantity.js'
 import { holdsStreams, streamTopicDefaults } from './topic-kind.js'
+import { unitAdvice } from './unit-advice.js'
 
 const MiB = 1 << 20
 const dayMs = 86_400_000
@@ -161,7 +162,7 @@ function checkEntry(name: string, text: string): void {
   if (row !== undefined && isValueOf(row, text)) return
   if (ofKafka !== undefined && (row?.type !== 'choice' || ofKafka.type === 'boolean') && row?.type !== 'ratio'
     && isKafkaValue(ofKafka, text)) return
-  const expected = row === undefined ? kafkaExpectationOf(ofKafka!) : expectationOf(row)
+  const expected = row === undefined ? kafkaExpectationOf(ofKafka!) : expectationOf(row) + unitAdvice(text, row.unit)
   throw new StreamBusError('INVALID_CONFIG', `topic configuration ${name} is "${text}"; expected ${expected}`)
 }
 

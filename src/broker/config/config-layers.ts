@@ -11,6 +11,7 @@ import {
 } from '#core/base/config/broker-config.js'
 import { type ConfigRow, quantityExpectationOf } from '#core/base/config/config-row.js'
 import { isQuantityUnit, parseQuantity } from '#core/base/config/quantity.js'
+import { unitAdvice } from '#core/base/config/unit-advice.js'
 import { checkArchiveSettings } from './archive-settings.js'
 import { ConfigError, type ConfigProblem } from './config-problems.js'
 import { environmentNameOf, readVariables, type Variables } from './config-variables.js'
@@ -23,7 +24,11 @@ export const configKeys = Object.keys(brokerConfigRows) as BrokerConfigKey[]
 const fields: Fields = Object.fromEntries(
   Object.entries(brokerConfigRows).map(([key, row]) => [
     key,
-    { rule: ruleOf(row), expected: quantityExpectationOf(row) },
+    {
+      rule: ruleOf(row),
+      expected: quantityExpectationOf(row),
+      advice: (given: unknown) => (typeof given === 'string' ? unitAdvice(given, row.unit) : ''),
+    },
   ]),
 )
 

@@ -80,7 +80,7 @@ describe('loadConfig', () => {
 
   it('refuses a unit that means two things, and one where there is none, with the range in units', () => {
     expect(problems('maxFrameBytes: 64M\n')).to.contain(
-      'maxFrameBytes is "64M"; expected 65536 to 67108864 bytes (64KiB to 64MiB)',
+      'maxFrameBytes is "64M"; expected 65536 to 67108864 bytes (64KiB to 64MiB); did you mean 64MiB or 64MB?',
     )
     expect(problems('idleTimeoutMs: 1s\n')).to.contain('is 1000; expected 8000 to 960000 ms (8s to 16m)')
     expect(problems('shards: 2B\n')).to.contain('shards is "2B"; expected 0 to 64')

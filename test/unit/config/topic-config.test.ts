@@ -43,6 +43,8 @@ describe('topic configuration', () => {
     ['segment.bytes', '65535', '65536 to 2147483647 bytes'],
     ['segment.bytes', '2147483648', '65536 to 2147483647 bytes'],
     ['segment.bytes', '1 MiB', '65536 to 2147483647 bytes'],
+    ['segment.bytes', '1G', '65536 to 2147483647 bytes; did you mean 1GiB or 1GB?'],
+    ['retention.ms', '7days', '-1 to 9007199254740991 ms; did you mean 7d?'],
     ['flush', 'never', 'commit, interval, os'],
     ['flush', 'toString', 'commit, interval, os'],
     ['cleanup.policy', 'shrink', 'delete, compact, "compact,delete", "delete,compact"'],
