@@ -146,7 +146,7 @@ function leaderlessText({ brokerId, state }: CopyStatus): string {
 }
 
 function lagText({ brokerId, state, behindRecords, behindMs }: CopyStatus): string {
-  if (state === 'leaving' || behindRecords === 0) return `${brokerId} ${state}`
+  if (state === 'leaving' || state === 'lost' || behindRecords === 0) return `${brokerId} ${state}`
   const distance = `${countOf(behindRecords, 'record')} (${uptimeText(behindMs)})`
   return `${brokerId} ${state === 'behind' ? 'is' : `${state},`} ${distance} behind`
 }
