@@ -124,6 +124,7 @@ describe('a client that knows one broker of a cluster', () => {
     expect(result.records).to.include({ acknowledged: 100, failed: 0, lost: 0 })
     const error = await runLoad({ servers: cluster.servers }, load).catch((thrown) => thrown)
     expect(error.name).to.equal('INVALID_RECORD')
+    expect(error.remedy).to.contain('--keys')
   })
 
   it('says which broker has taken a setting', async () => {

@@ -151,6 +151,7 @@ describe('a load', () => {
     [{ kind: 'e2e', oneAtATime: true, rate: 5 }, 'contradict'],
     [{ kind: 'e2e', oneAtATime: true, threads: 2 }, '--one-at-a-time has one thread'],
     [{ kind: 'replay', rate: 5 }, '--replay is flat out'],
+    [{ kind: 'replay', keys: 5 }, '--replay sends no keys'],
   ] as const) {
     it(`refuses ${JSON.stringify(options)}`, () => {
       expect(() => planOf({ kind: 'produce', ...options })).to.throw(message)

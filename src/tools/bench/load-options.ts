@@ -117,6 +117,7 @@ export function planOf(options: LoadOptions): LoadPlan {
     throw usage('--one-at-a-time has one thread and one connection', 'Leave --threads and --connections out.')
   }
   if (kind === 'replay' && rate !== undefined) throw usage('--replay is flat out', 'Leave --rate out.')
+  if (kind === 'replay' && keys !== 0) throw usage('--replay sends no keys', 'Leave --keys or --replay out.')
   if (oneAtATime && options.rate !== undefined) {
     throw usage('--rate and --one-at-a-time contradict each other', 'Leave one of them out.')
   }

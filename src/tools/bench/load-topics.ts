@@ -13,6 +13,7 @@ export interface LoadTopics {
   /** The partition count of the first topic. */
   readonly partitions: number
   readonly flush: string
+  readonly isCompacted: boolean
   readonly created: readonly string[]
 }
 
@@ -31,7 +32,14 @@ export async function prepareTopics(client: Client, plan: LoadPlan, signal?: Abo
   const places: Place[] = []
   for (const topic of topics) places.push(...(await placesOf(client, topic)))
   const { configs: inForce } = await admin.describeTopic(topicNames[0]!, { signal })
-  return { places, partitions: topics[0]!.partitions.length, flush: inForce['flush'] ?? 'commit', created }
+  const isCompacted = inForce['cleanup.policy']?.includes('compact') === true
+  return { places, partitions: topics[0]!.partitions.length, flush: inForce['flush'] ?? 'commit', isCompacted, created }
+}
+
+/** The broker's remedy for records without keys is meant for a program, so this one names the option. */
+export function withKeysRemedy(error: unknown, plan: LoadPlan, { isCompacted }: LoadTopics): unknown {
+  if (!isCompacted || plan.keys > 0 || !StreamBusError.is(error) || error.name !== 'INVALID_RECORD') return error
+  return new StreamBusError(error.name, error.message, { remedy: 'Add --keys 1000, or use another --topic.' })
 }
 
 async function infosOf(client: Client, names: readonly string[]): Promise<TopicInfo[]> {

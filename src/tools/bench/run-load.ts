@@ -10,7 +10,7 @@ import { calibrationMs, environmentOf } from './environment.js'
 import { type Busy, latenessProblem, limitOf } from './run-limits.js'
 import { loadOf, type LoadOptions, type LoadPlan, planOf, usage } from './load-options.js'
 import { LoadThreads, type ThreadResults } from './load-threads.js'
-import { deleteTopics, type LoadTopics, prepareTopics } from './load-topics.js'
+import { deleteTopics, type LoadTopics, prepareTopics, withKeysRemedy } from './load-topics.js'
 import { busiestMs, threadCpuMs } from './process-cpu.js'
 import { type ReadBack, readBack } from './read-back.js'
 import { type RunResult, runResultVersion } from './run-result.js'
@@ -124,7 +124,7 @@ class Run {
     const onAbort = () => void threads.stop()
     hooks.signal?.addEventListener('abort', onAbort, { once: true })
     try {
-      await threads.ready()
+      await threads.ready().catch((error: unknown) => Promise.reject(withKeysRemedy(error, plan, topics)))
       warmUpSampling(threads.memories)
       if (plan.warmUpSeconds > 0) await this.phase('warming up', plan.warmUpSeconds)
       const startedAt = new Date().toISOString()
