@@ -1,6 +1,6 @@
 apiVersion: v2
 name: streambus-operator
 description: The operator for StreamBus clusters, topics and users
-version: 0.23.1
-appVersion: 0.23.1
+version: 0.23.2
+appVersion: 0.23.2
 kubeVersion: '>=1.30.0-0'
