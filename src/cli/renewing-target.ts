@@ -5,7 +5,7 @@
 import { statSync } from 'node:fs'
 import type { ConnectOptions } from '#src/client/index.js'
 import type { Invocation } from './environment.js'
-import { givenToken } from './target.js'
+import { tokenIn } from './target.js'
 
 export function renewingTarget(invocation: Invocation): ConnectOptions {
   const { tokenFile } = invocation
@@ -14,5 +14,5 @@ export function renewingTarget(invocation: Invocation): ConnectOptions {
   if (tokenFile === undefined || !target.token?.startsWith('ey') || !statSync(tokenFile).isFile()) return target
   let { token } = target
   // The file is empty while a shell rewrites it.
-  return { ...target, token: () => (token = givenToken({ tokenFile }) || token) }
+  return { ...target, token: () => (token = tokenIn(tokenFile) || token) }
 }

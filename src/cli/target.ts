@@ -5,7 +5,7 @@
  * A context's token and certificates go only to its own server. They go to a server named elsewhere only if the context
  * was named explicitly too.
  */
-import { readFileSync } from 'node:fs'
+import { readFileSync, statSync } from 'node:fs'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { configText } from '#src/broker/config/config-text.js'
 import { defaultServer } from '#src/client/server-address.js'
@@ -28,6 +28,10 @@ export interface TargetTls {
 }
 
 type Variables = Readonly<Record<string, string | undefined>>
+
+/** A shell empties a file before the program that fills it has even started. */
+const rewriteMs = 2000
+const rereadMs = 20
 
 /** Throws USAGE. */
 export function resolveTarget(options: GlobalOptions, variables: Variables, typed: string): Target {
@@ -82,8 +86,25 @@ export function serversOf(text: string): string[] {
   })
 }
 
+/** Blocks while the token's file is being rewritten. */
 export function givenToken({ token, tokenFile }: GlobalOptions): string | undefined {
-  return tokenFile === undefined ? token : readGiven('--token-file', tokenFile).trim()
+  if (tokenFile === undefined) return token
+  const endMs = performance.now() + rewriteMs
+  for (;;) {
+    const text = tokenIn(tokenFile)
+    if (text !== '' || !hasJustChanged(tokenFile) || performance.now() > endMs) return text
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, rereadMs)
+  }
+}
+
+export function tokenIn(path: string): string {
+  return readGiven('--token-file', path).trim()
+}
+
+/** A pipe doesn't count, because it can be read only once. */
+function hasJustChanged(path: string): boolean {
+  const stats = statSync(path, { throwIfNoEntry: false })
+  return stats?.isFile() === true && Date.now() - stats.mtimeMs < rewriteMs
 }
 
 /** Takes each option from the first source that sets it. */

@@ -75,6 +75,12 @@ describe('a shared broker', () => {
     expect(commandLineRemedyOf(own, 'streambus')).to.equal('Only the broker changes its own topics.')
   })
 
+  it('says that a token is empty', async () => {
+    const error = await connect({ server: fixture.server, token: '' }).catch((error) => error)
+    expect(error.name).to.equal('SASL_AUTHENTICATION_FAILED')
+    expect(error.message).to.include('it is empty')
+  })
+
   it('says that an explanation lacks the groups', async () => {
     const words = `bin/streambus.js acl explain oidc:shop read topic a --server ${fixture.server}`.split(' ')
     const { stderr } = await promisify(execFile)(process.execPath, words, { env: { STREAMBUS_TOKEN: adminToken } })

@@ -100,6 +100,7 @@ export class Authenticator {
     if (this.table === undefined) return anonymous
     const principal = this.find(token, this.table)
     if (principal === undefined) {
+      if (token === '') throw failed('the token is not accepted, because it is empty. Check its file or variable')
       // Anything else may be a password, whose length is a secret too.
       if (/^(sbt_|eyJ)/.test(token)) throw failed(`the token (${token.length} characters) is not accepted`)
       throw failed("the token is not accepted. Tokens begin with sbt_, and a password works only with Kafka's SCRAM")

@@ -3,7 +3,9 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, utimesSync, writeFileSync } from 'node:fs'
 import { syncBuiltinESMExports } from 'node:module'
 import os, { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
@@ -54,6 +56,24 @@ describe('resolveTarget', () => {
     expect(String(resolve({}, secure).tls!.ca)).to.equal('text\n')
     expect(() => resolve({ tokenFile: join(folder, 'none') })).to.throw('no such file')
     expect(() => resolve({ tlsCa: folder })).to.throw('EISDIR')
+  })
+
+  it('waits for a token file that another program has emptied to rewrite it', async () => {
+    const path = join(folder, 'token')
+    writeFileSync(path, '')
+    const writer = spawn('sh', ['-c', 'sleep 0.1; echo new > "$0"', path])
+    expect(resolve({ tokenFile: path }).token).to.equal('new')
+    await once(writer, 'close')
+  })
+
+  it('takes a token file that stays empty, which is enough for a broker without logins', () => {
+    const path = join(folder, 'token')
+    writeFileSync(path, '')
+    for (const ageSeconds of [3600, 1.9]) {
+      utimesSync(path, 0, Date.now() / 1000 - ageSeconds)
+      expect(resolve({ tokenFile: path }).token).to.equal('')
+    }
+    expect(resolve({ tokenFile: '/dev/null' }).token).to.equal('')
   })
 
   it('uses certificates from the environment for wss:// only, those that were given for every address', () => {
