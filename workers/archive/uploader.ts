@@ -9,6 +9,7 @@ import {
   emptyEntry,
   isArchived,
   type PartitionEntry,
+  type StoredCatalog,
   storedTopicOf,
 } from '#core/archive/catalog.js'
 import type { PartitionResult } from '#core/archive/next-catalog.js'
@@ -117,9 +118,7 @@ export class Uploader {
     const places = roundId === this.roundId ? this.places : []
     const startMs = host.clock.steadyMs()
     this.places = []
-    // This also fails on a broker whose archiveUrl is another store, such as a folder that isn't shared.
-    if (parent === '' && (await archives.own.owner())?.clusterId !== host.image().clusterId) throw this.notShared()
-    const catalog = parent === '' ? undefined : await archives.own.catalog(parent)
+    const catalog = await this.parentCatalog(parent)
     const { objects } = archives.own
     const packs = new PackWriter(objects, number)
     const round = { logs: host.logs, objects, packs, number, timeMs, throttle: (bytes: number) => this.throttle(bytes) }
@@ -243,14 +242,24 @@ export class Uploader {
     if (waitMs >= 1) await clock.sleep(waitMs)
   }
 
-  private notShared(): StreamBusError {
-    return new StreamBusError(
-      'ARCHIVE_UNAVAILABLE',
-      `${this.archives.own.url} is not the store that the other brokers use`,
-      {
-        remedy: 'Give all brokers the same archiveUrl. A folder must be on a file system that they share.',
-      },
-    )
+  /** Throws if this broker's archiveUrl is another store, such as a folder that isn't shared. */
+  private async parentCatalog(name: string): Promise<StoredCatalog | undefined> {
+    try {
+      if (name !== '') return await this.archives.own.catalog(name)
+    } catch (error) {
+      if (StreamBusError.from(error).name === 'ARCHIVE_DAMAGED') await this.requireShared()
+      throw error
+    }
+    await this.requireShared()
+    return undefined
+  }
+
+  private async requireShared(): Promise<void> {
+    const { own } = this.archives
+    if ((await own.owner())?.clusterId === this.host.image().clusterId) return
+    throw new StreamBusError('ARCHIVE_UNAVAILABLE', `${own.url} is not the store that the other brokers use`, {
+      remedy: 'Give all brokers the same archiveUrl. A folder must be on a file system that they share.',
+    })
   }
 }
 

@@ -70,6 +70,22 @@ describe('the remedies of a cluster', () => {
     )
   })
 
+  it("lead to the one broker whose archiveUrl is mistyped, and don't call the archive damaged", async () => {
+    await start()
+    await filled(one, 'safe', 5)
+    await one.point()
+    await cluster.stop(2)
+    await cluster.start(2, { archiveUrl: `${stage.folder}/mistyped` })
+    const { text } = await typeUntil(one, 'backup status', 'mistyped')
+    expect(text.slice(text.indexOf('mistyped')))
+      .to.include('archiveUrl')
+      .and.not.include('lacks')
+    await cluster.stop(2)
+    await cluster.start(2)
+    await cluster.ready()
+    await type(one, 'backup now')
+  })
+
   it('lead from a lost disk to its diverged topics, and keep the records of both lives', async () => {
     await loseBroker()
     await cluster.replaceDisk(2)
