@@ -13,6 +13,9 @@ const remedies: Partial<Record<ErrorName, string>> = {
   UNKNOWN_TOPIC_OR_PARTITION:
     'Check the name, or create the topic with `streambus-cli topic create NAME --partitions N`.',
   AUTHENTICATION_REQUIRED: 'Pass a token with --token-file FILE, or set STREAMBUS_TOKEN.',
+  SASL_AUTHENTICATION_FAILED:
+    '--token-file takes a file with the token; --token and STREAMBUS_TOKEN take the token itself. For a new token, ' +
+    "ask the broker's operator, who has `streambus token create`.",
   TOPIC_AUTHORIZATION_FAILED: askForRight,
   GROUP_AUTHORIZATION_FAILED: askForRight,
   CLUSTER_AUTHORIZATION_FAILED: askForRight,

@@ -130,6 +130,12 @@ export function readBytes(option: string, path: string): Buffer {
   try {
     return readFileSync(path)
   } catch (cause) {
+    // Neither the path nor the cause may be shown then, because errors end up in logs.
+    if (/^(sbt_[\w-]{30,}|eyJ[\w.-]{30,})$/.test(path)) {
+      throw new StreamBusError('USAGE', `${option} takes the path of a file, but got what looks like a token`, {
+        remedy: 'Name the file that holds it.',
+      })
+    }
     const { code } = cause as { code?: string }
     const why = code === 'ENOENT' ? 'there is no such file' : `it can't be read (${code})`
     throw new StreamBusError('USAGE', `${option} ${path}: ${why}`, { cause, remedy: 'Check the path.' })

@@ -17,6 +17,11 @@ describe('the advice of a failed command', () => {
     expect(commandLineRemedyOf(error, 'streambus')).to.include('--token-file')
   })
 
+  it('tells the options for a token apart, when the broker refuses it', () => {
+    const remedy = commandLineRemedyOf(new StreamBusError('SASL_AUTHENTICATION_FAILED', 'no'), 'streambus')
+    expect(remedy).to.include('--token-file takes a file').and.include('`streambus token create`')
+  })
+
   it('is the one that the error brings, if it brings one', () => {
     expect(commandLineRemedyOf(new StreamBusError('USAGE', 'no', { remedy: 'Answer y.' }), 'streambus')).to.equal(
       'Answer y.',

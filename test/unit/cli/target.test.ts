@@ -9,6 +9,7 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, utimesSync, wri
 import { syncBuiltinESMExports } from 'node:module'
 import os, { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
+import { inspect } from 'node:util'
 import { contextsFile, readContexts, writeContexts } from '#src/cli/contexts.js'
 import { resolveTarget } from '#src/cli/target.js'
 
@@ -56,6 +57,13 @@ describe('resolveTarget', () => {
     expect(String(resolve({}, secure).tls!.ca)).to.equal('text\n')
     expect(() => resolve({ tokenFile: join(folder, 'none') })).to.throw('no such file')
     expect(() => resolve({ tlsCa: folder })).to.throw('EISDIR')
+  })
+
+  it("doesn't print a token that was given in place of its file", () => {
+    for (const tokenFile of [`sbt_${'secret'.repeat(7)}s`, `eyJ${'secret'.repeat(100)}`]) {
+      const thrown = expect(() => resolve({ tokenFile })).to.throw('--token-file takes the path of a file')
+      thrown.and.satisfy((error: Error) => !inspect(error).includes('secret'))
+    }
   })
 
   it('waits for a token file that another program has emptied to rewrite it', async () => {
