@@ -11,8 +11,8 @@ import { clusterSecretsOf } from '../security/cluster-secrets.js'
 const MiB = 1 << 20
 const smallestJournalMiB = 16
 
-/** Throws a ConfigError that lists every problem. */
-export function checkClusterConfig(config: BrokerConfig): void {
+/** Throws a ConfigError that lists every problem. May return a warning. */
+export function checkClusterConfig(config: BrokerConfig): string | undefined {
   const { clusterPeers, host, advertisedHost } = config
   const found: (readonly [message: string, remedy: string])[] = []
   for (const wrong of clusterPeers.filter((address) => !isPeerAddress(address))) {
@@ -33,7 +33,7 @@ export function checkClusterConfig(config: BrokerConfig): void {
       'Set advertisedHost to the name or address at which clients reach this broker.',
     ])
   }
-  if (found.length === 0) return
+  if (found.length === 0) return wrongPortWarning(config)
   const problems = found.map(([message]) => ({ place: '', message }))
   throw new ConfigError(problems, [...new Set(found.map(([, remedy]) => remedy))].join(' '))
 }
@@ -57,6 +57,18 @@ export function shardCountFor(slotCount: number, wanted: number, journalMemoryBy
 export function presumedPeerAddress({ host, advertisedHost, peerPort }: BrokerConfig): string {
   const name = isWildcard(host) ? advertisedHost : host
   return name.includes(':') ? `[${name}]:${peerPort}` : `${name}:${peerPort}`
+}
+
+/** It is no refusal, because a proxy may forward that port to peerPort. */
+function wrongPortWarning(config: BrokerConfig): string | undefined {
+  const right = presumedPeerAddress(config)
+  if (config.clusterPeers.includes(right)) return undefined
+  for (const key of ['port', 'kafkaPort', 'kafkaExternalPort', 'grpcPort'] as const) {
+    const wrong = presumedPeerAddress({ ...config, peerPort: config[key] })
+    if (config.clusterPeers.includes(wrong))
+      return `clusterPeers has ${wrong}, which is this broker's ${key}. List each broker's peerPort, such as ${right}.`
+  }
+  return undefined
 }
 
 function isPeerAddress(address: string): boolean {

@@ -24,6 +24,14 @@ describe('a broker that starts in a cluster', () => {
     expect(check({ host: '0.0.0.0', advertisedHost: 'a' })).not.to.throw()
   })
 
+  it('warns if the list has its port for clients in place of its peerPort', () => {
+    const warning = (...clusterPeers: string[]) =>
+      checkClusterConfig({ ...config, host: 'a', port: 1, peerPort: 2, kafkaPort: 3, clusterPeers })
+    expect(warning('a:1', 'b:1')).to.include('a:1').and.include('a:2')
+    expect(warning('a:3', 'b:3')).to.include('kafkaPort')
+    expect([warning('a:2', 'b:1'), warning('b:1', 'c:1')]).to.deep.equal([undefined, undefined])
+  })
+
   it('runs a number of shards that divides the slots, with 16 MiB each', () => {
     expect([1, 2, 4, 7].map((wanted) => shardCountFor(6, wanted, 96 << 20))).to.deep.equal([1, 2, 6, 6])
     expect(() => shardCountFor(6, 4, 95 << 20)).to.throw('15 MiB')
