@@ -16,7 +16,7 @@ import (
 )
 
 // Version is the release of this package.
-const Version = "0.23.2"
+const Version = "0.23.3"
 
 // A Client talks to one broker of a cluster at a time. It is safe for concurrent use.
 type Client struct {

@@ -20,7 +20,7 @@ import java.util.function.Supplier;
 
 /** The channels to all brokers, of which one is in use at a time. */
 final class Connection {
-  static final String VERSION = "0.23.2";
+  static final String VERSION = "0.23.3";
   static final System.Logger LOG = System.getLogger("io.streambus");
 
   /** Where an attempt goes. {@code moves} counts the changes of address before it. */
