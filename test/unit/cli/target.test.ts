@@ -3,8 +3,6 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { spawn } from 'node:child_process'
-import { once } from 'node:events'
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, utimesSync, writeFileSync } from 'node:fs'
 import { syncBuiltinESMExports } from 'node:module'
 import os, { tmpdir } from 'node:os'
@@ -66,12 +64,17 @@ describe('resolveTarget', () => {
     }
   })
 
-  it('waits for a token file that another program has emptied to rewrite it', async () => {
+  it('waits for a token file that another program has emptied to rewrite it', () => {
     const path = join(folder, 'token')
     writeFileSync(path, '')
-    const writer = spawn('sh', ['-c', 'sleep 0.1; echo new > "$0"', path])
-    expect(resolve({ tokenFile: path }).token).to.equal('new')
-    await once(writer, 'close')
+    // The token arrives during the first pause. A real writer would race the time limit.
+    const { wait } = Atomics
+    Object.assign(Atomics, { wait: () => writeFileSync(path, 'new\n') })
+    try {
+      expect(resolve({ tokenFile: path }).token).to.equal('new')
+    } finally {
+      Atomics.wait = wait
+    }
   })
 
   it('takes a token file that stays empty, which is enough for a broker without logins', () => {
