@@ -130,7 +130,7 @@ export function readBytes(option: string, path: string): Buffer {
   try {
     return readFileSync(path)
   } catch (cause) {
-    // Neither the path nor the cause may be shown then, because errors end up in logs.
+    // Errors end up in logs, so leave out the token, and the cause that quotes it.
     if (/^(sbt_[\w-]{30,}|eyJ[\w.-]{30,})$/.test(path)) {
       throw new StreamBusError('USAGE', `${option} takes the path of a file, but got what looks like a token`, {
         remedy: 'Name the file that holds it.',

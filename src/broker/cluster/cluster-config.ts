@@ -59,7 +59,7 @@ export function presumedPeerAddress({ host, advertisedHost, peerPort }: BrokerCo
   return name.includes(':') ? `[${name}]:${peerPort}` : `${name}:${peerPort}`
 }
 
-/** It is no refusal, because a proxy may forward that port to peerPort. */
+/** Only a warning, because a proxy may forward that port to peerPort. */
 function wrongPortWarning(config: BrokerConfig): string | undefined {
   const right = presumedPeerAddress(config)
   if (config.clusterPeers.includes(right)) return undefined

@@ -17,7 +17,7 @@ describe('the advice of a failed command', () => {
     expect(commandLineRemedyOf(error, 'streambus')).to.include('--token-file')
   })
 
-  it('tells the options for a token apart, when the broker refuses it', () => {
+  it('explains --token and --token-file when the broker rejects a token', () => {
     const remedy = commandLineRemedyOf(new StreamBusError('SASL_AUTHENTICATION_FAILED', 'no'), 'streambus')
     expect(remedy).to.include('--token-file takes a file').and.include('`streambus token create`')
   })

@@ -24,7 +24,7 @@ describe('a broker that starts in a cluster', () => {
     expect(check({ host: '0.0.0.0', advertisedHost: 'a' })).not.to.throw()
   })
 
-  it('warns if the list has its port for clients in place of its peerPort', () => {
+  it('warns if clusterPeers lists its client port instead of its peerPort', () => {
     const warning = (...clusterPeers: string[]) =>
       checkClusterConfig({ ...config, host: 'a', port: 1, peerPort: 2, kafkaPort: 3, clusterPeers })
     expect(warning('a:1', 'b:1')).to.include('a:1').and.include('a:2')
