@@ -333,6 +333,15 @@ groups:
           summary: The topics of the connector {{ $labels.connector }} may differ from their tables.
           action: Its status and its worker's log name each gap, and the command that heals it.
 
+      # Brokers report this one, so it also fires when no worker is left to be scraped.
+      - alert: StreamBusConnectorProblem
+        expr: max by (job, group, connector) (streambus_connector_problem) > 0
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: The connector {{ $labels.connector }} is failing, has a gap, or has no worker.
+          action: Run streambus connect list, or open Pipeline in the console.
+
       - alert: StreamBusConnectorDown
         expr: >-
           max by (job, connector) (streambus_connector_state{state=~"FAILED|RESTARTING|UNASSIGNED"}) > 0

@@ -45,6 +45,8 @@ import type { Account } from './fair/account.js'
 import type { Registry } from './schemas/registry.js'
 import { SchemaChecks } from './schemas/schema-checks.js'
 import type { BatchCheck, CheckedBatch } from './workers/schema-messages.js'
+import { Pipeline } from './pipeline/pipeline.js'
+import type { Writer } from './figures/write-counters.js'
 
 /** What every front end has, in whichever thread it runs. */
 export interface BaseOperationContext
@@ -181,6 +183,22 @@ export class BaseServices<Context extends BaseOperationContext = BaseOperationCo
     return error ?? this.refusalOf(code, partitionId, baseOffset, badRecords)
   }
 
+  /** Counts records that a client has sent, for the map of the pipeline. */
+  countWrite(writer: Writer, partitionId: number, recordCount: number): void {
+    const place = this.context.cluster.image().partitionById(partitionId)
+    if (place !== undefined) this.context.metrics.writes.add(writer, place.topic.name, recordCount)
+  }
+
+  /** Counts a batch that the front end has refused, or whose outcome is an error. */
+  countRefusal(writer: Writer, partitionId: number, cause: StreamBusError | ProduceOutcome): void {
+    const { cluster, metrics } = this.context
+    const isError = cause instanceof StreamBusError
+    const name = isError ? cause.name : errorNameOf(errorCodeIn(cause.code))
+    const topic = cluster.image().partitionById(partitionId)?.topic.name
+    metrics.refusedWrite(name)
+    if (topic !== undefined) metrics.writes.refuse(writer, topic, name, () => (isError ? cause : this.errorIn(cause)).message)
+  }
+
   throttled(key: string, limit: number): StreamBusError {
     return this.admission.capacity.throttled(key, limit)
   }
@@ -205,6 +223,7 @@ export class FrontEndServices extends BaseServices<OperationContext> {
   readonly clusterUsage: ClusterUsage = new ClusterUsage(this)
   readonly usageBoard = new UsageBoard(this.accounts, this.context.loop.nowMs())
   readonly keys = new KeyIndex(this)
+  readonly pipeline: Pipeline = new Pipeline(this)
   /** Queues descriptions of groups. It is bounded only by the requests that connections may have in flight. */
   readonly descriptions = new Searches(this.context.loop.nowMs, Number.POSITIVE_INFINITY)
   /** Queues inspections of transactions. */

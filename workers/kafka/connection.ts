@@ -280,6 +280,10 @@ export class KafkaConnection implements KafkaCaller, Connection {
     else this.start(pending, frame)
   }
 
+  get clientName(): string {
+    return this.clientId
+  }
+
   /** Returns false if the Produce needs its handler. */
   private startOnLane(): boolean {
     const { broker, frames, socket } = this
@@ -295,6 +299,9 @@ export class KafkaConnection implements KafkaCaller, Connection {
     this.quota?.spend('produce', frames.nextLength)
     frames.start = frames.nextEnd
     this.traffic.writtenRecords += lane.send(frames.bytes, this.batches, this, nowMs)
+    for (let index = 0; index < lane.batchCount; index++) {
+      broker.services.countWrite(this, lane.partitionIds[index]!, lane.recordCounts[index]!)
+    }
     if (!this.hasClientLeft) this.loan = this.lane.sent(nowMs)
     return true
   }

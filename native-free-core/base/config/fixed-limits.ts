@@ -154,6 +154,16 @@ export const fixedLimits = {
   historyTopics: 2000,
   /** Events of the last hour that the broker remembers. */
   historyEvents: 1000,
+  /** Combinations of topic, user and client whose writes a broker remembers. */
+  pipelineWriters: 10_000,
+  /** Processes of flows whose reports a broker remembers. */
+  flowProcesses: 200,
+  /** The length of one such report. */
+  flowReportCharacters: 16_000,
+  /** Groups of connectors' workers that the broker reads. */
+  connectorGroups: 16,
+  /** Topics and programs on one map of the pipeline. */
+  mapNodes: 60,
   /** The length of a subscription's filter. The longest that people write are lists of ids. */
   filterCharacters: 2000,
   /**

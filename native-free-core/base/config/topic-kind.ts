@@ -42,3 +42,13 @@ export function checkTopicKind(topic: string, entries: Entries, before = entries
     throw new StreamBusError('INVALID_CONFIG', what)
   }
 }
+
+/**
+ * Whether the topic lies between two stages of a flow or of Kafka Streams, which delete each record once they have
+ * processed it. Flows give such a topic these two settings.
+ */
+export function isTrimmedByReader(topic: { name: string; configs: Readonly<Record<string, string>> }): boolean {
+  const { name, configs } = topic
+  if (configs['retention.ms'] !== '-1') return false
+  return name.endsWith('-repartition') || configs['message.timestamp.after.max.ms'] === `${Number.MAX_SAFE_INTEGER}`
+}

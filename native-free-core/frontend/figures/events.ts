@@ -48,8 +48,8 @@ const tales: Readonly<Record<string, DescribeEntry>> = {
     const size = `${String(partitions)} partitions`
     return { text: `extended topic ${topic} to ${size}`, plain: `Topic ${topic} was extended to ${size}` }
   },
-  DeleteRecords: ({ resourceName: topic, details: { partition, beforeOffset } }) => {
-    if (beforeOffset === 0) return undefined
+  DeleteRecords: ({ resourceName: topic, details: { partition, beforeOffset, isRoutine } }) => {
+    if (beforeOffset === 0 || isRoutine === true) return undefined
     const which = beforeOffset === -1 ? 'all records' : `the records before ${countText(Number(beforeOffset))}`
     const what = `${which} of ${topic} ${String(partition)}`
     return { text: `deleted ${what}`, plain: `${what[0]!.toUpperCase()}${what.slice(1)} were deleted` }

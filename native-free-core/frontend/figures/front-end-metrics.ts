@@ -12,6 +12,7 @@ import {
 import { ReadCounters } from './read-counters.js'
 import { MetricsWriter } from '#core/threads/metrics/shared-metrics.js'
 import { messageRows } from '#core/wire/protocol/message-table.js'
+import { WriteCounters } from './write-counters.js'
 
 export type RefusalReason = (typeof refusalLabels)[number]
 
@@ -23,6 +24,7 @@ export class FrontEndMetrics {
   refusedWriteCount = 0
   /** What readers were sent, by partition. */
   readonly reads = new ReadCounters()
+  readonly writes = new WriteCounters()
   private readonly durationAt: number[]
   private readonly errorsAt: number[]
   private readonly at

@@ -7,6 +7,7 @@ import type { GroupLagSummary, PartitionLag } from '#core/wire/protocol/codecs.g
 import { lagOf, watcher } from './group-lag.js'
 import { listPage } from './group-list.js'
 import type { FrontEndServices } from '../front-end-services.js'
+import { type Reading, readingOf } from './reading.js'
 
 /** The pause between two groups. */
 const pauseMs = 20
@@ -47,6 +48,7 @@ export class GroupLags {
   private readonly partitions = new WeakMap<GroupLagSummary, readonly PartitionLag[]>()
   /** The lag in each topic in which a group is behind. */
   private readonly topics = new WeakMap<GroupLagSummary, ReadonlyMap<string, Lag>>()
+  private readonly byTopic = new WeakMap<GroupLagSummary, ReadonlyMap<string, Reading>>()
   /** The members that are late, by member id. */
   private late = new Map<string, MemberLag>()
   /** The member ids that each connection has sent requests for. */
@@ -72,6 +74,12 @@ export class GroupLags {
       .map((summary) => (isVisible === undefined ? summary : this.visiblePart(summary, isVisible)))
       .sort(worstFirst)
       .slice(0, limit)
+  }
+
+  /** Returns how each group is getting on in each of its topics. */
+  readings(): Map<string, ReadonlyMap<string, Reading>> {
+    this.wake()
+    return new Map(Array.from(this.known, ([group, summary]) => [group, this.byTopic.get(summary)!]))
   }
 
   private visiblePart(summary: GroupLagSummary, isVisible: (topic: string) => boolean): GroupLagSummary {
@@ -177,6 +185,21 @@ export class GroupLags {
     const topics = new Map<string, Lag>()
     for (const one of behind) topics.set(one.topic, sumOf(topics.get(one.topic) ?? noLag, one))
     this.topics.set(summary, topics)
+    this.byTopic.set(summary, this.readingsOf(group, partitions))
     return summary
+  }
+
+  /** `partitions` are sorted by topic. */
+  private readingsOf(group: string, partitions: readonly PartitionLag[]): Map<string, Reading> {
+    const last = this.known.get(group)
+    const before = last && this.byTopic.get(last)
+    const nowMs = this.services.context.loop.nowMs()
+    const readings = new Map<string, Reading>()
+    for (let first = 0, end = 0; first < partitions.length; first = end) {
+      const { topic } = partitions[first]!
+      while (partitions[end]?.topic === topic) end++
+      readings.set(topic, readingOf(partitions.slice(first, end), before?.get(topic), nowMs))
+    }
+    return readings
   }
 }

@@ -2,7 +2,6 @@
  * An HTTP request in the role of a connection, so that it can use the same operations.
  * Runs on: front-end threads. Touches: the shards' rings and subscriptions, through the router.
  */
-import { errorNameOf } from '#core/base/errors/error-table.js'
 import type { Caller } from '../requests/caller.js'
 import { ConnectionTraffic } from '../connections/connection-traffic.js'
 import type { FrontEndServices } from '../front-end-services.js'
@@ -13,7 +12,6 @@ import type { Account } from '../fair/account.js'
 import type { ProduceOutcome } from '../shards/produce-target.js'
 import type { Subscriber, Subscription } from '../reads/subscriptions.js'
 import { Usage } from '../connections/usage.js'
-import { errorCodeIn } from '#core/storage/log/batch-refusal.js'
 import type { Call } from './call.js'
 import { requestEnded } from './request-body.js'
 
@@ -106,7 +104,7 @@ export abstract class HttpCaller implements Caller {
   produced(outcome: ProduceOutcome): void {
     this.inFlightBytes -= outcome.batchBytes
     this.inFlightRequests--
-    if (outcome.code !== 0) this.services.context.metrics.refusedWrite(errorNameOf(errorCodeIn(outcome.code)))
+    if (outcome.code !== 0) this.services.countRefusal(this, outcome.partitionId, outcome)
     this.produces?.get(outcome.token)?.(outcome)
     this.produces?.delete(outcome.token)
   }

@@ -78,6 +78,7 @@ export const putKey: Operation<codecs.PutKeyRequest, codecs.PutKeyResponse> = {
       spans?.end(0, offset)
       services.context.router.fetches.knownEnds.saw(partitionId, offset + 1)
       caller.traffic.writtenRecords++
+      services.countWrite(caller, partitionId, 1)
       return { offset }
     }),
 }

@@ -25,6 +25,7 @@ import { manageCluster } from './manage-cluster.js'
 import { metadata } from './metadata.js'
 import { deleteRecords, listOffsets } from './offsets.js'
 import { ping } from './ping.js'
+import { describePipeline, reportFlow } from './pipeline.js'
 import { produce } from './produce.js'
 import { describeRows, changeRows } from './rows.js'
 import { subscribeFiltered, subscribeDecoded } from './subscribe-filtered.js'
@@ -73,6 +74,8 @@ export const messages: readonly Message[] = [
   groupLags,
   describeSession,
   listTopics,
+  describePipeline,
+  reportFlow,
   getHistory,
   getBrokerFigures,
   getTopicHistory,

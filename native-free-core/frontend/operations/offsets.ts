@@ -15,6 +15,7 @@ import { offsetForTime } from '../reads/offset-for-time.js'
 import type { Operation } from './operation.js'
 import type { AdmittedCaller } from '../admission/capacity.js'
 import type { Sender } from '../shards/sender.js'
+import { isTrimmedByReader } from '#core/base/config/topic-kind.js'
 
 const timestamps: Readonly<Record<string, number>> = { latest: -1, earliest: -2, max: -3 }
 
@@ -69,11 +70,12 @@ export function deleteRecordsOf(
   { partitionId, beforeOffset }: codecs.DeleteRecordsRequest,
 ): Promise<codecs.DeleteRecordsResponse> {
   const known = services.context.cluster.image().partitionById(partitionId)
+  const isRoutine = known !== undefined && beforeOffset !== -1 && isTrimmedByReader(known.topic)
   const what = {
     operation: 'DeleteRecords',
     resource: 'topic',
     resourceName: known?.topic.name ?? '',
-    details: { partition: known?.partition.partition, partitionId, beforeOffset },
+    details: { partition: known?.partition.partition, partitionId, beforeOffset, ...(isRoutine && { isRoutine }) },
   } as const
   return auditedAtOnce(services.context.audit, caller, what, async (started) => {
     services.admission.admitToPartition(caller, 'DeleteRecords', partitionId)

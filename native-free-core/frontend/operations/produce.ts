@@ -60,7 +60,7 @@ export const produce = {
    */
   append(services: FrontEndServices, caller: Caller, produced: ProducedBatch): StreamBusError | undefined {
     const error = this.handOver(services, caller, produced)
-    if (error !== undefined) services.context.metrics.refusedWrite(error.name)
+    if (error !== undefined) services.countRefusal(caller, produced.partitionId, error)
     return error
   },
 
@@ -74,7 +74,9 @@ export const produce = {
       ? confirmAndSend(services, caller, produced)
       : send(services, caller, produced)
     if (code === 0) {
-      caller.traffic.writtenRecords += recordsIn(produced)
+      const recordCount = recordsIn(produced)
+      caller.traffic.writtenRecords += recordCount
+      services.countWrite(caller, partitionId, recordCount)
       if (acks === 0) return undefined
       caller.inFlightBytes += length
       caller.inFlightRequests++

@@ -21,6 +21,7 @@ import type { QuotaReport } from '../quotas/quotas.js'
 import type { UsageReport } from '../quotas/usage-board.js'
 import type { AccountTag } from '../fair/account.js'
 import type { BatchCheck, CheckedBatch } from './schema-messages.js'
+import type { WriteCount } from '../figures/write-counters.js'
 
 /** The options of a secure context in Node.js. With `ca`, every client needs a certificate. */
 export interface FrontEndTls {
@@ -102,6 +103,7 @@ export type FromFrontEnd<Listening = unknown> =
       readonly usage: UsageReport
       readonly reads: ReadonlyMap<number, ReadCount>
       readonly refusedWrites: ReadonlyMap<ErrorName, number>
+      readonly writes: readonly WriteCount[]
     }
   | { readonly kind: 'connections'; readonly id: number; readonly found: ConnectionsFound }
   /** Four times a second while there are quotas. Main answers with its own report. */

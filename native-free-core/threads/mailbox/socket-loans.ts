@@ -91,17 +91,47 @@ type ByteCounts = Pick<LoanUsage, 'receivedBytes' | 'sentBytes'>
 const stateIndex = 0
 const heldIndex = 1
 const producingIndex = 2
+const writtenAt = 16 + 8 * counters.length
 
 /** The lender writes the state, which the shard reads before each request. The shard writes the figures. */
 export class LoanBoard {
   readonly memory: SharedArrayBuffer
   private readonly words: Int32Array
   private readonly counts: BigInt64Array
+  /** Pairs of a partition's id and its records. */
+  private readonly written: Uint32Array
+  private indexes: Map<number, number> | undefined
 
-  constructor(memory = new SharedArrayBuffer(16 + 8 * counters.length)) {
+  constructor(memory: SharedArrayBuffer) {
     this.memory = memory
     this.words = new Int32Array(memory, 0, 3)
-    this.counts = new BigInt64Array(memory, 16)
+    this.counts = new BigInt64Array(memory, 16, counters.length)
+    this.written = new Uint32Array(memory, writtenAt)
+  }
+
+  /** Makes a board that counts the records of these partitions. */
+  static over(partitionIds: readonly number[]): LoanBoard {
+    const board = new LoanBoard(new SharedArrayBuffer(writtenAt + 8 * partitionIds.length))
+    for (const [index, partitionId] of partitionIds.entries()) board.written[2 * index] = partitionId
+    return board
+  }
+
+  wrote(partitionId: number, recordCount: number): void {
+    const { written } = this
+    if (this.indexes === undefined) {
+      this.indexes = new Map()
+      for (let at = 0; at < written.length; at += 2) this.indexes.set(written[at]!, at + 1)
+    }
+    const index = this.indexes.get(partitionId)
+    if (index !== undefined) Atomics.add(written, index, recordCount)
+  }
+
+  /** Reports each partition that has had records since the last call. */
+  takeWritten(take: (partitionId: number, recordCount: number) => void): void {
+    const { written } = this
+    for (let at = 0; at < written.length; at += 2) {
+      if (written[at + 1] !== 0) take(written[at]!, Atomics.exchange(written, at + 1, 0))
+    }
   }
 
   get state(): number {

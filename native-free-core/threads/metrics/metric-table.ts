@@ -222,6 +222,10 @@ export const metricTable = {
   streambus_group_partition_lag_records: row('gauge', 'count', ['scrape'],
     'Records that the group has not committed, for the same partitions.',
     { labels: ['group', 'topic', 'partition', 'member'] }),
+  streambus_connector_problem: row('gauge', 'count', ['scrape'],
+    '1 while a connector is failing, is held up, has a gap or has no worker, and otherwise 0. The broker reads the '
+    + 'statuses after each scrape, so the value is one scrape old. The group is that of its workers.',
+    { labels: ['connector', 'group'] }),
   streambus_ring_used_bytes: row('gauge', 'bytes', ['scrape'],
     'Bytes of requests in the ring from the main thread to a shard.',
     { labels: ['shard'] }),

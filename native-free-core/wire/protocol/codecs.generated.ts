@@ -2837,6 +2837,72 @@ export function readListTopicsResponse(reader: ByteReader): ListTopicsResponse {
   }
 }
 
+/** Returns who writes and reads which topics, refused writes, and the state of connectors and flows, as far as you may see them. It serves the console, and its documents may gain fields. */
+export interface DescribePipelineRequest {
+  /** summary, connector, flow, map or neighbours. */
+  readonly view: string
+  /** The connector or the flow, or the node in the middle of a map, such as `topic:orders`. */
+  readonly name: string
+}
+
+export function writeDescribePipelineRequest(writer: ByteWriter, value: DescribePipelineRequest): void {
+  writer.string(value.view)
+  writer.string(value.name)
+}
+
+export function readDescribePipelineRequest(reader: ByteReader): DescribePipelineRequest {
+  return {
+    view: reader.string(),
+    name: reader.string(),
+  }
+}
+
+/** The answer to DescribePipeline. */
+export interface DescribePipelineResponse {
+  /** A document in UTF-8. */
+  readonly json: Uint8Array
+}
+
+export function writeDescribePipelineResponse(writer: ByteWriter, value: DescribePipelineResponse): void {
+  writer.blob(value.json)
+}
+
+export function readDescribePipelineResponse(reader: ByteReader): DescribePipelineResponse {
+  return {
+    json: reader.blob(),
+  }
+}
+
+/** Reports the steps, counts and state of one process of a flow. The broker keeps the newest report in memory. */
+export interface ReportFlowRequest {
+  /** The group's name. */
+  readonly group: string
+  /** A document, as the flows of our client send it. */
+  readonly json: string
+}
+
+export function writeReportFlowRequest(writer: ByteWriter, value: ReportFlowRequest): void {
+  writer.string(value.group)
+  writer.string(value.json)
+}
+
+export function readReportFlowRequest(reader: ByteReader): ReportFlowRequest {
+  return {
+    group: reader.string(),
+    json: reader.string(),
+  }
+}
+
+/** The answer to ReportFlow. */
+export type ReportFlowResponse = Readonly<Record<never, never>>
+
+export function writeReportFlowResponse(_writer: ByteWriter, _value: ReportFlowResponse): void {
+}
+
+export function readReportFlowResponse(_reader: ByteReader): ReportFlowResponse {
+  return {}
+}
+
 /** Returns figures of the last hour, one sample for 20 seconds, and what happened. In a cluster they are totals of all brokers. Without the right to describe the cluster you get the rates of your own topics only. */
 export interface GetHistoryRequest {
   /** Return what is newer than this, in milliseconds since 1970. 0: the last hour. */
@@ -4072,6 +4138,8 @@ export const Api = {
   ProduceSocket: 181,
   DescribeSession: 40,
   ListTopics: 41,
+  DescribePipeline: 53,
+  ReportFlow: 54,
   GetHistory: 42,
   GetBrokerFigures: 51,
   GetTopicHistory: 43,
@@ -4151,6 +4219,8 @@ export const codecs = {
   ProduceSocket: { request: { write: writeProduceSocketPush, read: readProduceSocketPush }, response: undefined },
   DescribeSession: { request: { write: writeDescribeSessionRequest, read: readDescribeSessionRequest }, response: { write: writeDescribeSessionResponse, read: readDescribeSessionResponse } },
   ListTopics: { request: { write: writeListTopicsRequest, read: readListTopicsRequest }, response: { write: writeListTopicsResponse, read: readListTopicsResponse } },
+  DescribePipeline: { request: { write: writeDescribePipelineRequest, read: readDescribePipelineRequest }, response: { write: writeDescribePipelineResponse, read: readDescribePipelineResponse } },
+  ReportFlow: { request: { write: writeReportFlowRequest, read: readReportFlowRequest }, response: { write: writeReportFlowResponse, read: readReportFlowResponse } },
   GetHistory: { request: { write: writeGetHistoryRequest, read: readGetHistoryRequest }, response: { write: writeGetHistoryResponse, read: readGetHistoryResponse } },
   GetBrokerFigures: { request: { write: writeGetBrokerFiguresRequest, read: readGetBrokerFiguresRequest }, response: { write: writeGetBrokerFiguresResponse, read: readGetBrokerFiguresResponse } },
   GetTopicHistory: { request: { write: writeGetTopicHistoryRequest, read: readGetTopicHistoryRequest }, response: { write: writeGetTopicHistoryResponse, read: readGetTopicHistoryResponse } },

@@ -188,6 +188,19 @@ export const exampleMessages: Examples = {
     response: { json: '{"topics":["orders"]}' },
   },
   InspectBroker: { request: { brokerId: -1, part: 'time' }, response: { text: Uint8Array.of(49) } },
+  DescribePipeline: {
+    request: { view: 'flow', name: 'sales' },
+    response: { json: new TextEncoder().encode('null') },
+  },
+  ReportFlow: {
+    request: {
+      group: member.group,
+      json:
+        '{"instance":"a","state":"ended","reason":"","counts":{"records":7,"late":0,"deadLetters":0},' +
+        '"inputs":["orders"],"outputs":[],"inner":[],"deadLetters":"","steps":[]}',
+    },
+    response: {},
+  },
   ManageArchive: {
     request: { json: '{"action":"now"}' },
     response: { json: '{"number":412,"timeMs":1798761600000,"isWhole":true}' },

@@ -902,6 +902,23 @@ export const messageRows: Readonly<Record<string, MessageRow>> = {
     ],
     errors: ['THROTTLING_QUOTA_EXCEEDED'],
   },
+  DescribePipeline: {
+    api: 53, kind: 'request', since: 5, operation: 'none', resource: 'none',
+    about: 'Returns who writes and reads which topics, refused writes, and the state of connectors and flows, as far '
+      + 'as you may see them. It serves the console, and its documents may gain fields.',
+    fields: [
+      field('view', 'string', 'summary, connector, flow, map or neighbours.'),
+      field('name', 'string', 'The connector or the flow, or the node in the middle of a map, such as `topic:orders`.'),
+    ],
+    response: [field('json', 'bytes', 'A document in UTF-8.')],
+    errors: ['INVALID_REQUEST', 'THROTTLING_QUOTA_EXCEEDED'],
+  },
+  ReportFlow: {
+    api: 54, kind: 'request', since: 5, operation: 'read', resource: 'group',
+    about: 'Reports the steps, counts and state of one process of a flow. The broker keeps the newest report in memory.',
+    fields: [group, field('json', 'string', 'A document, as the flows of our client send it.')],
+    response: [], errors: ['INVALID_REQUEST'],
+  },
   GetHistory: {
     api: 42, kind: 'request', since: 2, operation: 'none', resource: 'none',
     about: 'Returns figures of the last hour, one sample for 20 seconds, and what happened. In a cluster they are '

@@ -258,6 +258,7 @@ export class Gateway {
       frontEnds: options.otherFrontEnds ?? (() => []),
       isStopping: () => this.isStopping,
       worstGroups: (limit) => this.services.lags.worst(limit),
+      connectors: () => this.services.pipeline.connectors.scrape(),
       worstPartitions: (summary) => this.services.lags.worstPartitions(summary),
     })
     this.health.tlsExpiresAtMs = options.tls?.expiresAtMs

@@ -15,6 +15,8 @@ import type { MainGauges } from './main-gauges.js'
 import type { Session } from './session.js'
 import { diskLevels, statusDocument } from './status-document.js'
 import type { LazyOidc } from '#core/frontend/oidc/lazy-oidc.js'
+import { configTopicOf } from '#core/frontend/pipeline/connector-summary.js'
+import type { ConnectorSummary } from '#core/wire/protocol/pipeline-documents.js'
 
 export interface HealthSources {
   readonly config: BrokerConfig
@@ -31,6 +33,7 @@ export interface HealthSources {
   /** Returns at most `limit` groups, those with the highest lag. */
   readonly worstGroups: (limit: number) => readonly GroupLagSummary[]
   readonly worstPartitions: (summary: GroupLagSummary) => readonly PartitionLag[]
+  readonly connectors: () => readonly ConnectorSummary[]
 }
 
 /** Each group adds time series, whose number must not grow with the number of groups. */
@@ -134,6 +137,11 @@ export class Health {
       samples.push({ name: 'streambus_ring_used_bytes', labels, value: proxy.usedBytes })
       samples.push({ name: 'streambus_ring_capacity_bytes', labels, value: proxy.capacityBytes })
       samples.push({ name: 'streambus_shard_offline', labels, value: this.offlineShards.has(index) ? 1 : 0 })
+    }
+    for (const { name, group, problem } of this.sources.connectors()) {
+      if (!sees('topic', configTopicOf(group))) continue
+      const labels = { connector: aliasOf(name), group }
+      samples.push({ name: 'streambus_connector_problem', labels, value: problem === '' ? 0 : 1 })
     }
     for (const summary of this.sources.worstGroups(groupsInMetrics)) {
       if (!sees('group', summary.group)) continue

@@ -5,8 +5,6 @@
 import type { ConnectionFramesPush, ThrottledPush } from '#core/wire/protocol/codecs.generated.js'
 import { batchWrappingBytes, largestBatchBytes } from '#core/base/config/batch-limits.js'
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
-import { errorCodeIn } from '#core/storage/log/batch-refusal.js'
-import { errorNameOf } from '#core/base/errors/error-table.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { Block } from '#core/base/bytes/block-pool.js'
 import { recordCountOf } from '#core/storage/log/record-batch.js'
@@ -360,7 +358,7 @@ export abstract class Session implements SocketHandler, Caller, Flushable, SeenC
     this.ownQuota?.produced(outcome)
     this.inFlightBytes -= outcome.batchBytes
     this.inFlightRequests--
-    if (outcome.code !== 0) this.context.metrics.refusedWrite(errorNameOf(errorCodeIn(outcome.code)))
+    if (outcome.code !== 0) this.services.countRefusal(this, outcome.partitionId, outcome)
     if (this.isClosed) return
     try {
       this.answerProduce(outcome)

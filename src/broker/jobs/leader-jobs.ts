@@ -33,6 +33,7 @@ export class LeaderJobs {
     this.markers.review()
     void this.streamExpiry.tick()
     this.services.lagSampler.tick(this.historyIntervalMs)
+    this.services.pipeline.writers.look(this.services.context.loop.nowMs())
   }
 
   imageChanged(): void {

@@ -234,6 +234,7 @@ export abstract class FrontEndProxy<Listening = unknown> {
         gateway.services.usageBoard.add(message.usage)
         this.silentChecks = 0
         for (const [id, { records, bytes }] of message.reads) gateway.metrics.reads.add(id, records, bytes)
+        gateway.metrics.writes.merge(message.writes)
         for (const [error, count] of message.refusedWrites) gateway.metrics.refusedWrite(error, count)
     }
   }

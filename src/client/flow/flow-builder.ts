@@ -34,7 +34,7 @@ export abstract class FlowBuilder {
   table<Value = unknown>(topic: FlowTopic<Value>, options?: SourceOptions<Value>): FlowTable<NonNullable<Value>> {
     const node = this.source('table', topic, options)
     const copy = `${this.graph.name}.${node.source!.name}.table`
-    return { topic: copy, node: this.graph.add(tableStep('table', copy), [node]) }
+    return { topic: copy, node: this.graph.add({ kind: 'toTable' }, tableStep('table', copy), [node]) }
   }
 
   private source<Value, Key>(

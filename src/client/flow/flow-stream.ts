@@ -16,7 +16,7 @@ import type {
   Windowed,
   WindowOptions,
 } from './flow-types.js'
-import { codedTopic, type Graph, type Node } from './graph.js'
+import { codedTopic, type Graph, type Label, type Node } from './graph.js'
 import type { Emit, Step } from './step.js'
 import { type Join, streamJoinStep, tableJoinStep, tableStep } from './steps/joins.js'
 import { aggregateStep, delayStep, foldOf, processStep } from './steps/keyed.js'
@@ -77,7 +77,7 @@ export class FlowStream<Value, Key = string> {
   /** Replaces each value. */
   map<Next>(change: (value: Value, key: Key | null) => Next): FlowStream<Next, Key> {
     checkFunction('map()', change)
-    return this.stateless((emit) => (value, key, timestampMs) => {
+    return this.stateless('map', (emit) => (value, key, timestampMs) => {
       emit(withSpellingsOf(value, synchronous(change(value as Value, key as Key))), key, timestampMs)
     })
   }
@@ -87,7 +87,7 @@ export class FlowStream<Value, Key = string> {
   filter(test: (value: Value, key: Key | null) => unknown): FlowStream<Value, Key>
   filter(test: (value: Value, key: Key | null) => unknown): FlowStream<Value, Key> {
     checkFunction('filter()', test)
-    return this.stateless((emit) => (value, key, timestampMs) => {
+    return this.stateless('filter', (emit) => (value, key, timestampMs) => {
       if (synchronous(test(value as Value, key as Key))) emit(value, key, timestampMs)
     })
   }
@@ -95,14 +95,14 @@ export class FlowStream<Value, Key = string> {
   /** Replaces each value by any number of values. */
   flatMap<Next>(expand: (value: Value, key: Key | null) => Iterable<Next>): FlowStream<Next, Key> {
     checkFunction('flatMap()', expand)
-    return this.stateless((emit) => (value, key, timestampMs) => {
+    return this.stateless('flatMap', (emit) => (value, key, timestampMs) => {
       for (const item of synchronous(expand(value as Value, key as Key))) emit(item, key, timestampMs)
     })
   }
 
   /** Passes on the records of both streams. */
   merge<Other>(other: FlowStream<Other, Key>): FlowStream<Value | Other, Key> {
-    return this.followedBy({ deletions: 'pass', start: (_, emit) => [emit, emit] }, [
+    return this.followedBy({ kind: 'merge' }, { deletions: 'pass', start: (_, emit) => [emit, emit] }, [
       FlowStream.nodeOf('merge()', other),
     ])
   }
@@ -120,7 +120,7 @@ export class FlowStream<Value, Key = string> {
     const topic = graph.topicOf(name)
     checkFunction('keyBy()', keyOf)
     checkOptions('keyBy()', options, { partitions: 1 }, true)
-    this.followedBy(keyByStep(name, topic, keyOf))
+    this.followedBy({ kind: 'keyBy' }, keyByStep(name, topic, keyOf))
     return new FlowStream(graph, graph.addSource({ ...codedTopic(topic), ...options, kind: 'rekeyed' }))
   }
 
@@ -130,7 +130,7 @@ export class FlowStream<Value, Key = string> {
     initial: State,
     add: (state: State, value: Value, key: string) => State,
   ): FlowStream<State> {
-    return this.followedBy(aggregateStep(name, this.graph.topicOf(name), foldOf(initial, add)))
+    return this.followedBy({ kind: 'aggregate' }, aggregateStep(name, this.graph.topicOf(name), foldOf(initial, add)))
   }
 
   /** Counts the records of each key, as an `aggregate`. */
@@ -140,17 +140,17 @@ export class FlowStream<Value, Key = string> {
 
   /** Runs your own functions, with state and timers for each key. */
   process<State, Output = Value>(name: string, processor: Processor<Value, State, Output>): FlowStream<Output> {
-    return this.followedBy(processStep(name, this.graph.topicOf(name), processor))
+    return this.followedBy({ kind: 'process' }, processStep(name, this.graph.topicOf(name), processor))
   }
 
   /** Holds each record until the clock reaches its time plus the delay. That becomes its new time. */
   delay(name: string, delay: Duration | ((value: Value) => Duration)): FlowStream<Value, Key> {
     const topic = this.graph.topicOf(name)
     if (typeof delay === 'function') {
-      return this.followedBy(delayStep(topic, (value) => durationMs('the delay', synchronous(delay(value)))))
+      return this.followedBy({ kind: 'delay' }, delayStep(topic, (value) => durationMs('the delay', synchronous(delay(value)))))
     }
     const delayMs = durationMs('the delay', delay)
-    return this.followedBy(delayStep(topic, () => delayMs))
+    return this.followedBy({ kind: 'delay' }, delayStep(topic, () => delayMs))
   }
 
   /** Divides the records of each key into windows of a fixed size. */
@@ -161,7 +161,7 @@ export class FlowStream<Value, Key = string> {
     if (everyMs > sizeMs) throw usage(`every is ${options.every}, more than the size`, 'Use at most the size.')
     const plan = { sizeMs, everyMs, lateness: latenessOf(this.graph, options) }
     const aggregate: FlowWindows<Value>['aggregate'] = (name, initial, add) =>
-      this.followedBy(windowStep(name, this.graph.topicOf(name), plan, foldOf(initial, add)))
+      this.followedBy({ kind: 'window' }, windowStep(name, this.graph.topicOf(name), plan, foldOf(initial, add)))
     return { aggregate, count: (name) => aggregate(name, 0, increment) }
   }
 
@@ -171,7 +171,7 @@ export class FlowStream<Value, Key = string> {
     const plan = { gapMs: durationMs('gap', options?.gap, 1), lateness: latenessOf(this.graph, options) }
     const aggregate: FlowSessions<Value>['aggregate'] = (name, initial, add, merge) => {
       checkFunction('merge of aggregate()', merge)
-      return this.followedBy(sessionStep(name, this.graph.topicOf(name), { ...plan, merge }, foldOf(initial, add)))
+      return this.followedBy({ kind: 'sessions' }, sessionStep(name, this.graph.topicOf(name), { ...plan, merge }, foldOf(initial, add)))
     }
     return { aggregate, count: (name) => aggregate(name, 0, increment, (earlier, later) => earlier + later) }
   }
@@ -179,7 +179,7 @@ export class FlowStream<Value, Key = string> {
   /** Keeps the latest value of each key. Null deletes a key, and so does a source's record without a value. */
   toTable(name: string): FlowTable<NonNullable<Value>> {
     const topic = this.graph.topicOf(name)
-    return { topic, node: this.graph.add(tableStep(name, topic), [this.node]) }
+    return { topic, node: this.graph.add({ kind: 'toTable' }, tableStep(name, topic), [this.node]) }
   }
 
   /** Combines each record with the table's value for its key. Records without one are left out. */
@@ -221,13 +221,13 @@ export class FlowStream<Value, Key = string> {
     if (options.headers !== undefined) checkFunction('headers of to()', options.headers)
     // The second form admits a typed topic of a wider type.
     const sink = this.graph.addSink(topic as FlowTopic<Value, Key>)
-    this.followedBy({ start: (host) => [writerOf(host, sink, options)] })
+    this.followedBy({ kind: 'to', sink: sink.name }, { start: (host) => [writerOf(host, sink, options)] })
   }
 
   private withTable<Next>(table: FlowTable<unknown>, join: Join): FlowStream<Next> {
     if (table?.topic === undefined) throw usage('join() needs a table', 'Use app.table(), or else joinStream().')
     checkFunction('join()', join.combine)
-    return new FlowStream(this.graph, this.graph.add(tableJoinStep(table.topic, join), [this.node], [table.node]))
+    return new FlowStream(this.graph, this.graph.add({ kind: 'join' }, tableJoinStep(table.topic, join), [this.node], [table.node]))
   }
 
   private withStream<Late, Next>(
@@ -241,15 +241,15 @@ export class FlowStream<Value, Key = string> {
     checkFunction('joinStream()', join.combine)
     const withinMs = durationMs('within', options?.within)
     const step = streamJoinStep(name, topic, withinMs, latenessOf(this.graph, options), join)
-    return this.followedBy(step, [FlowStream.nodeOf('joinStream()', other)])
+    return this.followedBy({ kind: 'joinStream' }, step, [FlowStream.nodeOf('joinStream()', other)])
   }
 
-  private stateless<Next>(receiver: (emit: Emit) => Emit): FlowStream<Next, Key> {
-    return this.followedBy({ deletions: 'pass', start: (_, emit) => [receiver(emit)] })
+  private stateless<Next>(kind: string, receiver: (emit: Emit) => Emit): FlowStream<Next, Key> {
+    return this.followedBy({ kind }, { deletions: 'pass', start: (_, emit) => [receiver(emit)] })
   }
 
-  private followedBy<Next, NextKey>(step: Step, others: readonly Node[] = []): FlowStream<Next, NextKey> {
-    return new FlowStream(this.graph, this.graph.add(step, [this.node, ...others]))
+  private followedBy<Next, NextKey>(label: Label, step: Step, others: readonly Node[] = []): FlowStream<Next, NextKey> {
+    return new FlowStream(this.graph, this.graph.add(label, step, [this.node, ...others]))
   }
 
   private static nodeOf(call: string, stream: unknown): Node {

@@ -12,6 +12,7 @@ import { Graph } from './graph.js'
 import { runFlow } from './running/flow-run.js'
 import { prepareTopics, timeLimitsOf } from './running/flow-topics.js'
 import { Reporter } from './running/reporter.js'
+import { withStatusReports } from './running/status-reports.js'
 
 const runNames: OptionNames<FlowRunOptions> = {
   untilEnd: 1,
@@ -51,7 +52,8 @@ export class Flow extends FlowBuilder {
     const { platform } = this.client.connection
     const forget = (options.endOnSignal ?? true) ? platform.onStopSignal?.(() => this.close()) : undefined
     const reporter = new Reporter(this.graph, this.client.server, options)
-    const running = this.runToEnd(options, reporter).finally(() => {
+    const run = (): Promise<void> => this.runToEnd(options, reporter)
+    const running = withStatusReports(this.client, this.graph, reporter, run).finally(() => {
       forget?.()
       reporter.end()
     })

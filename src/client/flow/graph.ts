@@ -22,12 +22,19 @@ export interface Source extends CodedTopic {
 }
 
 export interface Node {
+  /** The method that added it, and the topic that it writes if it is a sink. The console shows both. */
+  readonly kind: string
+  readonly sink?: string | undefined
   readonly step: Step
   readonly parents: readonly Node[]
   readonly source: Source | undefined
   /** The sources that decide its time, each with how long the steps in between may hold a record. */
   readonly lagsMs: ReadonlyMap<string, number>
 }
+
+export type Label = Pick<Node, 'kind' | 'sink'>
+
+const sourceMethods = { values: 'from', records: 'records', table: 'table', rekeyed: 'keyBy' } as const
 
 export interface Stage {
   /** Parents come before their children. */
@@ -57,7 +64,7 @@ export class Graph {
   readonly idleMs: number
   readonly sources = new Map<string, Source>()
   readonly sinks = new Map<string, CodedTopic>()
-  private readonly nodes: Node[] = []
+  readonly nodes: Node[] = []
   private readonly ownTopics = new Set<string>()
   private isSealed = false
 
@@ -90,13 +97,13 @@ export class Graph {
       throw usage(`the flow reads ${source.name} twice`, 'Keep the stream in a variable: several steps can follow it.')
     }
     const step: Step = { start: (_, emit) => [emit] }
-    const node = this.push({ step, parents: [], source, lagsMs: new Map([[source.name, 0]]) })
+    const node = this.push({ kind: sourceMethods[source.kind], step, parents: [], source, lagsMs: new Map([[source.name, 0]]) })
     this.sources.set(source.name, source)
     return node
   }
 
   /** A table belongs to the step's stage, but doesn't hold back its time. */
-  add(step: Step, streams: readonly Node[], tables: readonly Node[] = []): Node {
+  add(label: Label, step: Step, streams: readonly Node[], tables: readonly Node[] = []): Node {
     const parents = [...streams, ...tables]
     if (!parents.every((parent) => this.nodes.includes(parent))) {
       throw usage("a step's input is not part of this flow", 'Use a stream or a table of the same flow.')
@@ -107,7 +114,7 @@ export class Graph {
         lagsMs.set(topic, Math.max(lagsMs.get(topic) ?? 0, lagMs + (parent.step.holdsMs ?? 0)))
       }
     }
-    return this.push({ step, parents, source: undefined, lagsMs })
+    return this.push({ ...label, step, parents, source: undefined, lagsMs })
   }
 
   /** Accepts no more steps afterwards. */

@@ -45,6 +45,7 @@ const deletion = (table: string, row: object) => rowsOf({ changes: [{ table, act
 const messages: readonly Row[] = [
   ['', 'Ping Unsubscribe AcceptCodecs DescribeSession GetHistory GetBrokerFigures'],
   ['', 'ListConnections FindConnections DescribeConnection'],
+  ['', 'DescribePipeline', { view: 'map', name: '' }],
   ['', 'Metadata', { all: true, topics: undefined }],
   ['list topic', 'ListTopics DescribeCopies'],
   ['describe topic', 'Metadata DescribeTopic ListOffsets GetTopicHistory ListPartitions LocateTopic'],
@@ -58,7 +59,7 @@ const messages: readonly Row[] = [
   ['alterConfigs topic', 'AlterTopicConfig'],
   ['list group', 'ListGroups GroupLags'],
   ['describe group', 'FetchOffsets DescribeGroup GroupLag PartialGroupLag GetGroupHistory'],
-  ['read group', 'SyncGroup GroupHeartbeat LeaveGroup'],
+  ['read group', 'SyncGroup GroupHeartbeat LeaveGroup ReportFlow'],
   ['read group + read topic', 'JoinGroup', { assignor: 'none' }],
   ['read group + read topic', 'CommitOffsets AdvanceOffsets CommitInTransaction', { group: 'shop.z', memberId: '' }],
   ['delete group + read topic', 'DeleteOffsets'],

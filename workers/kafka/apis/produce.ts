@@ -94,7 +94,9 @@ class Production implements OutcomeReceiver {
         const refusal = typeof topic === 'number' ? { code: topic } : (ofAll ?? this.send(topic, batch, answer))
         const isUnknown = refusal?.code === unknownTopic || refusal?.code === errorTable.UNKNOWN_TOPIC_ID.code
         if (isUnknown && isFirstOfProducer(batch)) this.caller.batches.startFailed()
-        if (refusal !== undefined) this.refuse(answer, refusal)
+        if (refusal === undefined) continue
+        const image = this.broker.image()
+        this.refuse(answer, image.topicByName(name) ?? image.topicById(topicId), refusal)
       }
       this.response.responses.push({ name, topicId, partitionResponses })
     }
@@ -116,6 +118,7 @@ class Production implements OutcomeReceiver {
     const { partitionId } = partition
     const produced = { token: 0, partitionId, acks: -1, bytes: batch, start: 0, length: batch.length, startedMs: 0 }
     this.caller.traffic.writtenRecords += recordsIn(produced)
+    this.broker.metrics.writes.add(this.caller, topic.name, recordsIn(produced))
     this.caller.batches.send(produced, this, this.sent.push(answer) - 1)
     return undefined
   }
@@ -131,7 +134,8 @@ class Production implements OutcomeReceiver {
     answer.logAppendTimeMs = outcome.appendMs ?? -1
     if (outcome.code === 0) return
     if (outcome.code === errorTable.NOT_LEADER_OR_FOLLOWER.code) this.caller.notLeaderOf(outcome.partitionId)
-    this.refuse(answer, this.refusalOf(outcome), errorCodeIn(outcome.code))
+    const topic = this.broker.image().partitionById(outcome.partitionId)?.topic
+    this.refuse(answer, topic, this.refusalOf(outcome), errorCodeIn(outcome.code))
     this.nameRecords(answer, outcome)
   }
 
@@ -171,11 +175,13 @@ class Production implements OutcomeReceiver {
     }))
   }
 
-  private refuse(answer: Answer, refusal: Refusal, ownCode = refusal.code): void {
+  private refuse(answer: Answer, topic: TopicImage | undefined, refusal: Refusal, ownCode = refusal.code): void {
     answer.errorCode = refusal.code
     answer.baseOffset = -1
     if (this.refused.push(answer) <= maxExplained) answer.errorMessage = refusal.explain?.() ?? null
     this.broker.metrics.refusedBatch(ownCode)
+    if (topic === undefined) return
+    this.broker.metrics.writes.refuse(this.caller, topic.name, errorNameOf(ownCode), () => answer.errorMessage ?? '')
   }
 
   private settleOne(): void {

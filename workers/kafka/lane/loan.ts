@@ -46,13 +46,15 @@ export class Loan {
   readonly shard: number
   private phase: 'draining' | 'pausing' | 'lent' = 'draining'
   private readonly parts: LoanParts
-  private readonly board = new LoanBoard()
+  private readonly board: LoanBoard
   private readonly limits: LoanLimits
 
   constructor(parts: LoanParts, shard: number) {
     this.parts = parts
     this.shard = shard
     this.limits = limitsOf(parts.broker)
+    const partitions = parts.verdicts.topics.flatMap((topic) => topic.partitions)
+    this.board = LoanBoard.over(partitions.map(({ partitionId }) => partitionId))
   }
 
   get isDraining(): boolean {
@@ -129,6 +131,7 @@ export class Loan {
     const { broker, connection } = this.parts
     const { traffic, account } = connection
     const { receivedBytes, sentBytes } = board.moveUsage(traffic, account.meter)
+    board.takeWritten((partitionId, records) => broker.services.countWrite(connection, partitionId, records))
     broker.lender.writers.wrote(account.name, receivedBytes)
     if (sentBytes > 0 || board.isProducing) connection.progressMs = performance.now()
     connection.countMemory()

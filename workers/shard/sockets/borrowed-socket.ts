@@ -126,6 +126,9 @@ export class BorrowedSocket extends SentBatches implements ShardSocket, Response
       this.lastRequestMs = nowMs
       this.responses.push(lane.response)
       this.usage.writtenRecords += lane.send(bytes, this, this, nowMs)
+      for (let index = 0; index < lane.batchCount; index++) {
+        this.board.wrote(lane.partitionIds[index]!, lane.recordCounts[index]!)
+      }
       host.metrics.tookLane('shard')
       host.turns.reserve((nextEnd - nextStart) * receiveMsPerByte)
     }

@@ -111,6 +111,7 @@ export class ProduceSocket implements ShardSocket, ProduceOwner {
       this.inFlightBytes += batch.length
       host.inFlightBytes += batch.length
       this.usage.writtenRecords += recordsIn(batch)
+      this.board.wrote(batch.partitionId, recordsIn(batch))
       if (host.isWaiting(this)) this.usage.waitedBytes += batch.length
       host.turns.reserve(batch.length * receiveMsPerByte)
       host.nativeMetrics.tookFromProduceSocket(reader.skip())

@@ -270,10 +270,10 @@ export abstract class FrontEndThread<
 
   private everySecond(): void {
     this.services.quotas.tick()
-    const { reads, refusedWrites } = this.metrics
+    const { reads, writes, refusedWrites } = this.metrics
     this.oidc.tick()
     this.review()
-    this.main.send({ kind: 'alive', usage: this.meters.take(), reads: reads.take(), refusedWrites })
+    this.main.send({ kind: 'alive', usage: this.meters.take(), reads: reads.take(), writes: writes.take(), refusedWrites })
     refusedWrites.clear()
     this.traffic.tick(eventLoop.nowMs())
   }

@@ -32,6 +32,8 @@ export class ProduceLane {
   batchCount = 0
   hasCompressed = false
   readonly partitionIds = new Uint32Array(maxLaneBatches)
+  /** Set by `send`. */
+  readonly recordCounts = new Uint32Array(maxLaneBatches)
   response = LaneResponse.take()
   private readonly starts = new Int32Array(maxLaneBatches)
   private readonly lengths = new Int32Array(maxLaneBatches)
@@ -73,7 +75,7 @@ export class ProduceLane {
       batch.start = this.starts[index]!
       batch.length = this.lengths[index]!
       clearUnusedSequence(bytes, batch.start, batch.length)
-      recordCount += recordsIn(batch)
+      recordCount += this.recordCounts[index] = recordsIn(batch)
       batches.send(batch, response, index)
     }
     batch.bytes = nothing

@@ -46,7 +46,7 @@ export class Grant {
   /** Why main has ended it. */
   exit: ProduceSocketExit | undefined
   private readonly services: FrontEndServices
-  private readonly board = new LoanBoard()
+  private readonly board: LoanBoard
   /** One partition of each topic. */
   readonly samples: readonly number[]
   private usefulMs = this.offeredMs
@@ -58,6 +58,7 @@ export class Grant {
     this.session = session
     this.shard = shard
     this.samples = byTopic.map((partitionIds) => partitionIds[0]!)
+    this.board = LoanBoard.over(byTopic.flat())
     this.terms = {
       secret: randomBytes(24).toString('hex'),
       partitionIds: new Set(byTopic.flat()),
@@ -91,6 +92,7 @@ export class Grant {
   count(nowMs: number, contention: Contention): void {
     const { session } = this
     const { receivedBytes } = this.board.moveUsage(session.traffic, session.account.meter)
+    this.board.takeWritten((partitionId, records) => this.services.countWrite(session, partitionId, records))
     contention.wrote(session.account.name, receivedBytes, this.board.take('waitedBytes'))
     if (receivedBytes > 0) session.lastReceivedMs = nowMs
     this.recentBytes += receivedBytes

@@ -24,6 +24,8 @@ export function stopError({ record, error }: Failure): StreamBusError {
 
 export class Reporter {
   readonly counts = { records: 0, late: 0, deadLetters: 0 }
+  /** The last warning that may explain why the flow makes no progress. */
+  warning = { text: '', timeMs: 0 }
   private readonly name: string
   private readonly options: FlowRunOptions
   private readonly letters: DeadLetterWarnings
@@ -53,6 +55,7 @@ export class Reporter {
   }
 
   continues(what: string, cause?: StreamBusError): void {
+    this.warning = { text: `It ${what}`, timeMs: Date.now() }
     this.warn(what, 'It continues by itself.', cause)
   }
 
