@@ -3,7 +3,8 @@
  * seen.
  */
 const folders = ['native-free-core', 'workers', 'src', 'console', 'test', 'bench', 'examples']
-const forConsole = '^(native-free-core|src/client|console)/|^node_modules/(fflate|oauth4webapi|preact|@preact)/'
+const forConsole =
+  '^(native-free-core|src/client|console)/|^node_modules/(fflate|oauth4webapi|preact|@preact|@dagrejs)/'
 
 /** Lowest first. */
 const coreLayers = ['base', 'wire', 'storage', 'cluster', 'threads', 'coordinators', 'archive', 'client', 'frontend']

@@ -4,16 +4,14 @@
  */
 import { type ComponentType, render } from 'preact'
 import { useEffect, useRef } from 'preact/hooks'
-import { Access } from './access/access.js'
-import { Audit } from './audit/audit.js'
 import { Cluster } from './cluster/cluster.js'
-import { Connections } from './connections/connections.js'
 import { watchCluster } from './store/cluster.js'
 import { watchHistory } from './store/live.js'
 import { address, followLinks } from './frame/address.js'
 import { startClock } from './frame/clock.js'
 import { Frame } from './frame/frame.js'
 import { listenForKeys } from './frame/keys.js'
+import { later, loadLaterPages } from './frame/later.js'
 import { Palette } from './frame/palette.js'
 import { pages } from './frame/pages.js'
 import { session, startSession, watchRights } from './frame/session.js'
@@ -22,11 +20,9 @@ import { Overview } from './overview/overview.js'
 import { showDialog } from './parts/dialog.js'
 import { Blank, Notice, Title } from './parts/notice.js'
 import { applyPreferences } from './preferences.js'
-import { Settings } from './settings/settings.js'
 import { Refused, SignIn } from './sign-in/sign-in.js'
 import { Topic } from './topic/topic.js'
 import { Topics } from './topics/topics.js'
-import { Schemas } from './schemas/schemas.js'
 
 /** With `isFull`, the page takes the window's height and scrolls internally. */
 interface Content {
@@ -34,16 +30,20 @@ interface Content {
   readonly isFull?: boolean
 }
 
+const laterPagesMs = 2000
+
 const contents: Readonly<Record<string, Content>> = {
   '': { show: Overview },
   topics: { show: Topics, isFull: true },
   groups: { show: Groups },
-  schemas: { show: Schemas },
-  connections: { show: Connections, isFull: true },
+  pipeline: { show: later((all) => all.Pipeline) },
+  backups: { show: later((all) => all.BackupsPage) },
+  schemas: { show: later((all) => all.Schemas) },
+  connections: { show: later((all) => all.Connections), isFull: true },
   cluster: { show: Cluster },
-  access: { show: Access },
-  audit: { show: Audit },
-  settings: { show: Settings },
+  access: { show: later((all) => all.Access) },
+  audit: { show: later((all) => all.Audit) },
+  settings: { show: later((all) => all.Settings) },
 }
 
 function contentOf([first = '', second]: readonly string[]): Content {
@@ -116,3 +116,5 @@ document.body.replaceChildren()
 render(<App />, document.body)
 void startSession()
 void watchRights()
+// The other pages must still open once the broker has gone away.
+setTimeout(loadLaterPages, laterPagesMs)

@@ -120,7 +120,7 @@ const errorTableWithout = (errors, remedies) => ({
 })
 const smallErrorTable = errorTableWithout(errorsNeverInPages, errorsOfOthers)
 
-/** The console is one file. A part that loads on demand would only wrap each of its imports in a function. */
+/** The console's first page needs the admin's requests, so loading them on demand would only delay it. */
 const eagerParts = {
   name: 'eager-parts',
   setup(setup) {
@@ -323,18 +323,19 @@ const remediesNeverInConsole = [
   'UNSUPPORTED_SUBPROTOCOL|UNKNOWN_PRODUCER_ID|\\w+_SEQUENCE_NUMBER|INVALID_REQUIRED_ACKS|UNKNOWN_ROUTE',
   'INCONSISTENT_GROUP_PROTOCOL|REBALANCE_IN_PROGRESS|GROUP_MAX_SIZE_REACHED|FENCED_INSTANCE_ID|STALE_MEMBER_EPOCH',
   'INVALID_REGULAR_EXPRESSION|OFFSET_METADATA_TOO_LARGE|PRODUCER_FENCED|TRANSACTIONAL_ID_NOT_FOUND|KEY_NOT_FOUND',
-  'ARCHIVE_REFUSED|UNSUPPORTED_FOR_MESSAGE_FORMAT|JOURNAL_DAMAGED|TLS_HANDSHAKE_FAILED',
+  'UNSUPPORTED_FOR_MESSAGE_FORMAT|JOURNAL_DAMAGED|TLS_HANDSHAKE_FAILED',
 ].join('|')
 
 /** The pages that a broker serves at its address. */
 const consolePage = {
-  entryPoints: { 'console/console': 'console/main.tsx', 'console/index': 'console/index.html' },
+  entryPoints: { 'console/console': 'console/main.tsx' },
+  splitting: true,
+  chunkNames: 'console/console-[name]-[hash]',
   jsx: 'automatic',
   jsxImportSource: 'preact',
   platform: 'browser',
   target: 'es2022',
   charset: 'utf8',
-  loader: { '.html': 'copy' },
   dropLabels: neverInBrowsers,
   plugins: [
     errorTableWithout(errorsOfPrograms, remediesNeverInConsole),
@@ -358,6 +359,21 @@ const consolePage = {
   minify: true,
   sourcemap: false,
 }
+
+/**
+ * Names the scripts that the first one imports, so that a browser fetches them all at once.
+ * @param {{ metafile: import('esbuild').Metafile }} page
+ * @returns {void}
+ */
+function writeConsoleIndex({ metafile }) {
+  const imports = metafile.outputs['dist/console/console.js'].imports.filter(({ kind }) => kind === 'import-statement')
+  const links = imports.map(
+    ({ path }) => `  <link rel="modulepreload" href="${path.replace('dist/console', '')}" />\n  `,
+  )
+  const html = readFileSync(join(root, 'console/index.html'), 'utf8')
+  writeFileSync(join(root, 'dist/console/index.html'), html.replace('</head>', `${links.join('')}</head>`))
+}
+
 const consoleStyle = {
   entryPoints: { 'console/console': 'console/console.css' },
   // Else older names of properties and colours would be added.
@@ -388,7 +404,8 @@ export async function buildDist() {
     else console.log(`build: ${source} does not exist yet: dist/${name}.js is left out`)
   }
   if (Object.keys(entries).length === 0) return
-  for (const folder of ['dist/chunks', 'dist/client']) rmSync(join(root, folder), { recursive: true, force: true })
+  for (const folder of ['dist/chunks', 'dist/client', 'dist/console'])
+    rmSync(join(root, folder), { recursive: true, force: true })
   const isWorker = ([name]) => name.startsWith('workers/')
   const onMain = Object.entries(entries).filter((entry) => !isWorker(entry))
   // Split, so that what a command imports late is loaded late, with the packages it needs.
@@ -405,6 +422,7 @@ export async function buildDist() {
   const inOneFile = { ...common, outdir: 'dist', bundle: true }
   const page = await build({ ...inOneFile, ...consolePage, mangleProps: shortNames.mangleProps, metafile: true })
   await build({ ...inOneFile, ...consoleStyle })
+  writeConsoleIndex(page)
   checkPagePackages(page)
   const workers = await build({
     ...inOneFile,

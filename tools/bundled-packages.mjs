@@ -28,4 +28,14 @@ export const bundledPackages = [
 ]
 
 /** Packages whose code is in the pages of the console. */
-export const pagePackages = ['preact', '@preact/signals', '@preact/signals-core', 'fflate', 'oauth4webapi']
+export const pagePackages = [
+  'preact',
+  '@preact/signals',
+  '@preact/signals-core',
+  'fflate',
+  'oauth4webapi',
+  '@dagrejs/dagre',
+  '@dagrejs/graphlib',
+  '@bufbuild/protobuf',
+  '@cfworker/json-schema',
+]

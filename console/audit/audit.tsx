@@ -77,7 +77,7 @@ export function Audit(): JSX.Element {
   const { path, query } = address.value
   const view = views.find((one) => one.path === path[1]) ?? views[0]
   const search = query.get('q') ?? ''
-  const filter = filterOf(view, search)
+  const filter = filterOf(view, search, query.has('routine'))
   const depth = useSignal(firstDepth)
   const asked = useAnswer(
     (client, signal) => findEntries(client, filter, depth.value, signal),
@@ -99,6 +99,16 @@ export function Audit(): JSX.Element {
   return (
     <>
       <Title text="Audit" facts="the newest first">
+        {view === views[0] && (
+          <label class="check">
+            <input
+              type="checkbox"
+              checked={query.has('routine')}
+              onChange={(event) => keep('routine', event.currentTarget.checked ? 'shown' : '')}
+            />
+            Show the routine trimming of flows
+          </label>
+        )}
         <input
           type="search"
           id="filter"

@@ -27,8 +27,13 @@ export const views = [
 
 export const maxEntries = 200
 
-export function filterOf(view: (typeof views)[number], search: string): string {
-  return search === '' ? view.filter : `${view.filter} && text.contains(${JSON.stringify(search)})`
+export function filterOf(view: (typeof views)[number], search: string, showsRoutine: boolean): string {
+  const parts = [
+    view.filter,
+    view.path === '' && !showsRoutine && '!has(value.details.isRoutine)',
+    search && `text.contains(${JSON.stringify(search)})`,
+  ]
+  return parts.filter(Boolean).join(' && ')
 }
 
 /** Searches the last `depth` records. The outcome of a change replaces its start. */

@@ -151,8 +151,7 @@ function retryAs(state: SessionState): void {
   setTimeout(() => session.peek() === state && void openSession(), retryMs)
 }
 
-const rightsOf = (one: Me) =>
-  JSON.stringify([one.principal, one.roles, one.topics, new OwnRights(one).acls, one.features.includes('schemas')])
+const rightsOf = (one: Me) => JSON.stringify([one.principal, one.roles, one.topics, new OwnRights(one).acls])
 
 /**
  * The broker changes an open connection's rights without notice, so poll them. A new session makes every page drop its
@@ -165,7 +164,9 @@ export async function watchRights(): Promise<void> {
     if (state.kind !== 'connected' || document.hidden) continue
     // A lost connection has its own alert.
     const described = await describeSession(state.client).catch(() => state.me)
-    if (session.peek() === state && rightsOf(described) !== rightsOf(state.me)) await reopenSession()
+    if (session.peek() !== state) continue
+    if (rightsOf(described) !== rightsOf(state.me)) await reopenSession()
+    else if (described.features.join() !== state.me.features.join()) session.value = { ...state, me: described }
   }
 }
 

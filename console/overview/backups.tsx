@@ -1,20 +1,21 @@
 /**
- * The Overview's summary of the backups and the region. The verdict above it lists their problems.
+ * A summary of the backups and the region. The page lists their problems above it.
  * Runs on: browsers. Touches: nothing.
  */
+import type { ComponentChildren } from 'preact'
 import type { ArchiveStatus } from '#core/archive/archive-api.js'
 import { archiveAgeMs } from '#core/archive/archive-summary.js'
 import { Meter } from '../parts/table.js'
 import { capital, countOf, dayText, exactText, none, percentText, sizeText, spanText, timeText } from '../words.js'
 
-export function Backups({ archive }: { archive: ArchiveStatus }) {
+export function Backups({ archive, heading }: { archive: ArchiveStatus; heading: ComponentChildren }) {
   const { url, oldestMs, restore, region, partitions } = archive
   const ageMs = archiveAgeMs(archive)
   const age = ageMs === undefined ? undefined : spanText(ageMs)
   const restoredShare = restore && restore.totalBytes > 0 ? restore.doneBytes / restore.totalBytes : 0
   return (
     <section class="backups">
-      <h2>Backups</h2>
+      <h2>{heading}</h2>
       <dl class="pairs">
         {(region.peerUrl !== '' || region.role !== 'primary') && (
           <>
@@ -30,6 +31,14 @@ export function Backups({ archive }: { archive: ArchiveStatus }) {
           <>
             <dt>Behind the primary</dt>
             <dd>{age ?? 'Not caught up yet'}</dd>
+          </>
+        )}
+        {region.peer && (
+          <>
+            <dt>Other region</dt>
+            <dd>
+              {capital(region.peer.role)}, last seen {spanText(Math.max(0, archive.nowMs - region.peer.seenMs))} ago
+            </dd>
           </>
         )}
         {region.role === 'primary' && (

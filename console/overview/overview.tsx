@@ -3,24 +3,27 @@
  * Runs on: browsers. Touches: the broker.
  */
 import { useMemo } from 'preact/hooks'
+import type { PipelineSummary } from '#core/wire/protocol/pipeline-documents.js'
 import { hourMs, isHidden, isStill, nowMs } from '../frame/clock.js'
 import { isInCluster, me, offlineSinceMs, seesGroups, seesTopics } from '../frame/session.js'
 import { Answered, Fact, Title } from '../parts/notice.js'
-import { useAnswer } from '../store/answer.js'
+import { type Answer, useAnswer } from '../store/answer.js'
 import { listTopics } from '../store/broker.js'
 import { brokerFigures, clusterDocument } from '../store/cluster.js'
 import { figures, isWholeBroker, newestShown } from '../store/live.js'
+import { usePipeline } from '../store/pipeline.js'
 import { NoTopics } from '../topics/no-topics.js'
 import { exactText, roughSpanText, sizeText, timeText } from '../words.js'
 import { Backups } from './backups.js'
 import { groupConcernsOf, fetchGroupsSnapshot, groupsPollMs } from './groups-snapshot.js'
 import { Inside, Traffic } from './panels.js'
-import { Brokers, Busiest, Groups, WhatHappened } from './tables.js'
+import { Brokers, Busiest, busiestCount, Groups, WhatHappened } from './tables.js'
 import { type BrokerState, type Concern, diskFullInMs, type Uncertainty, verdictOf } from './verdict.js'
+import { pipelineFindingsOf } from './pipeline-concerns.js'
 
-const busiestCount = 10
 const topicsMs = 2000
 const stateMs = 5000
+const noPipeline = { connectors: [], flows: [], refusals: [], missingBrokers: [] }
 
 /** The broker's sentences end with a full stop, but the page adds its own when it joins them. */
 const withoutStop = (text: string) => text.replace(/\.$/, '')
@@ -63,15 +66,24 @@ function Facts() {
   )
 }
 
-function VerdictOfHour({ found, own }: { found: readonly Concern[] | Uncertainty; own: BrokerState | undefined }) {
+interface VerdictProps {
+  readonly found: readonly Concern[] | Uncertainty
+  readonly own: BrokerState | undefined
+  readonly pipeline: Answer<PipelineSummary>
+}
+
+function VerdictOfHour({ found, own, pipeline }: VerdictProps) {
   const state = own && { ...own, ...(clusterDocument.value && { cluster: clusterDocument.value }) }
-  const isWaiting = newestShown.value === undefined || (me.value?.seesBroker === true && state === undefined)
+  const summary = pipeline.error ? { ...noPipeline, connectorError: pipeline.error.message } : pipeline.value
+  const isWaiting =
+    newestShown.value === undefined || summary === undefined || (me.value?.seesBroker === true && state === undefined)
   const samples = figures.between(nowMs.value - hourMs, nowMs.value)
   const { sentence, tone, call, concerns } = verdictOf(
     samples,
     state,
     isWaiting ? { why: 'waiting' } : found,
     nowMs.value,
+    summary && pipelineFindingsOf(summary),
   )
   const offlineMs = offlineSinceMs.value
   return (
@@ -97,7 +109,8 @@ function hasArchiveNews(state: BrokerState | undefined): boolean {
 export function Overview() {
   const topics = useAnswer(
     async (client, signal) => {
-      const query = { query: '', sort: 'written', skip: 0, limit: busiestCount } as const
+      // Some of them are folded away.
+      const query = { query: '', sort: 'written', skip: 0, limit: 4 * busiestCount } as const
       return seesTopics.value ? await listTopics(client, query, signal) : { items: [], all: 0 }
     },
     '',
@@ -115,6 +128,7 @@ export function Overview() {
     '',
     stateMs,
   ).answer.value.value
+  const pipeline = usePipeline('summary').answer.value
   const look = groups.answer.value
   // Polling stops while the tab is hidden, and answers freeze while the page is paused.
   const shownSinceMs = useMemo(() => Date.now(), [isHidden.value, isStill.value])
@@ -129,13 +143,28 @@ export function Overview() {
           </>
         ) : (
           <>
-            <VerdictOfHour found={found} own={own} />
+            <VerdictOfHour found={found} own={own} pipeline={pipeline} />
             {isWholeBroker.value && <Traffic />}
             <div class="pairs-of-tables">
-              {seesGroups.value && <Groups look={look.value} hasFailed={'why' in found && found.why === 'failed'} />}
+              {seesGroups.value && (
+                <Groups
+                  pipeline={pipeline.value}
+                  look={look.value}
+                  hasFailed={'why' in found && found.why === 'failed'}
+                />
+              )}
               <Brokers />
-              {all > 0 && <Busiest items={items} all={all} />}
-              {own?.archive && <Backups archive={own.archive} />}
+              {all > 0 && <Busiest items={items} all={all} flows={pipeline.value?.flows ?? []} />}
+              {own?.archive && (
+                <Backups
+                  archive={own.archive}
+                  heading={
+                    <>
+                      Backups <a href="/backups">points and restores</a>
+                    </>
+                  }
+                />
+              )}
               <WhatHappened />
             </div>
             {isWholeBroker.value && <Inside />}

@@ -3,7 +3,8 @@
  * Runs on: browsers. Touches: nothing.
  */
 import type { ComponentChildren } from 'preact'
-import type { BrokerFigures, HistoryEvent, TopicSummary } from '#core/wire/protocol/codecs.generated.js'
+import type { BrokerFigures, TopicSummary } from '#core/wire/protocol/codecs.generated.js'
+import type { FlowSummary, PipelineSummary } from '#core/wire/protocol/pipeline-documents.js'
 import { aliasOf } from '#core/base/text/name-alias.js'
 import { BrokerState } from '../cluster/brokers.js'
 import { hrefOf } from '../frame/address.js'
@@ -13,16 +14,38 @@ import { Spark } from '../parts/plot.js'
 import { type Column, Table } from '../parts/table.js'
 import { brokerFigures, clusterDocument, consoleOf } from '../store/cluster.js'
 import { events } from '../store/live.js'
+import { flowHref } from '../store/pipeline.js'
 import { writtenShown } from '../topics/rates.js'
 import { countOf, exactText, latencyText, none, rateText, sizeText, timeText } from '../words.js'
 import type { GroupsSnapshot } from './groups-snapshot.js'
+import { type EventRow, eventRowsOf } from './event-rows.js'
 
 const maxGroups = 6
 const maxBrokers = 9
 const maxEvents = 10
+export const busiestCount = 10
 
-export function Groups({ look, hasFailed }: { look: GroupsSnapshot | undefined; hasFailed: boolean }) {
+interface GroupsProps {
+  readonly look: GroupsSnapshot | undefined
+  readonly hasFailed: boolean
+  readonly pipeline: PipelineSummary | undefined
+}
+
+export function Groups({ look, hasFailed, pipeline }: GroupsProps) {
   const { rows = [], hasMore = false } = look ?? {}
+  // The workers' group keeps up even while all their connectors fail, so its row counts those instead.
+  const connectorsOf = (name: string) =>
+    pipeline?.connectors.filter(({ group }) => name === `streambus-connect${group && `-${group}`}`) ?? []
+  const workersText = (name: string): ComponentChildren => {
+    const all = connectorsOf(name)
+    const failing = all.filter(({ problem }) => problem !== '').length
+    return (
+      <a class={failing > 0 ? 'bad' : 'faint'} href="/pipeline/connectors">
+        {countOf(all.length, 'connector')}
+        {failing > 0 && `, ${failing} in trouble`}
+      </a>
+    )
+  }
   const nothing = hasFailed ? 'They can’t be listed.' : look === undefined ? 'Looking …' : 'No groups yet.'
   return (
     <section>
@@ -39,7 +62,11 @@ export function Groups({ look, hasFailed }: { look: GroupsSnapshot | undefined; 
             </a>,
             <span key="">
               {stopped.length > 0 && <span class="lag bad">{countOf(stopped.length, 'partition')} stopped, </span>}
-              <Lag track={track} memberCount={memberCount} unreachable={unreachable} />
+              {connectorsOf(group).length > 0 ? (
+                workersText(group)
+              ) : (
+                <Lag track={track} memberCount={memberCount} unreachable={unreachable} />
+              )}
             </span>,
             track.last === undefined || unreachable > 0 ? none : exactText(track.last.behindRecords),
             memberCount === 0 ? 'none' : exactText(memberCount),
@@ -93,7 +120,17 @@ export function Brokers() {
   )
 }
 
-export function Busiest({ items, all }: { items: readonly TopicSummary[]; all: number }) {
+export function Busiest({
+  items,
+  all,
+  flows,
+}: {
+  items: readonly TopicSummary[]
+  all: number
+  flows: readonly FlowSummary[]
+}) {
+  const owners = flows.filter(({ inner }) => items.some(({ name }) => inner.includes(name)))
+  const shown = items.filter(({ name }) => !owners.some(({ inner }) => inner.includes(name))).slice(0, busiestCount)
   return (
     <section>
       <h2>
@@ -102,7 +139,7 @@ export function Busiest({ items, all }: { items: readonly TopicSummary[]; all: n
       <Table
         label="Busiest topics"
         columns={[['Topic'], [spanName.value, 'chart grow'], ['Written', 'num'], ['Read', 'num low']]}
-        rows={items.map((topic) => [
+        rows={shown.map((topic) => [
           <a key="" class="name" href={hrefOf(['topics', topic.name])}>
             {topic.name}
           </a>,
@@ -111,14 +148,30 @@ export function Busiest({ items, all }: { items: readonly TopicSummary[]; all: n
           rateText(topic.readPerS),
         ])}
       />
+      {owners.length > 0 && (
+        <p class="note">
+          Without the inner topics of{' '}
+          {owners.map(({ name }, index) => [
+            index > 0 && ', ',
+            <a key={name} href={flowHref(name)}>
+              {name}
+            </a>,
+          ])}
+          .
+        </p>
+      )}
     </section>
   )
 }
 
 export function WhatHappened() {
-  const list = events.value.slice(0, maxEvents)
-  const linked = ({ topic, text }: HistoryEvent): ComponentChildren =>
-    topic === '' ? text : <a href={hrefOf(['topics', topic])}>{text}</a>
+  const list = eventRowsOf(events.value, maxEvents)
+  const linked = ({ topic, text, earlier }: EventRow): ComponentChildren => (
+    <>
+      {topic === '' ? text : <a href={hrefOf(['topics', topic])}>{text}</a>}
+      {earlier > 0 && <span class="faint">, and {exactText(earlier)} more like it</span>}
+    </>
+  )
   return (
     <section>
       <h2>What happened</h2>

@@ -64,6 +64,17 @@ export interface Concern {
   readonly hasStopped?: boolean
 }
 
+export interface PipelineFindings {
+  /** Empty unless something is wrong right now. */
+  readonly sentence: string
+  readonly concerns: readonly Concern[]
+  readonly explainsRefusals: boolean
+  /** The groups of the connectors and flows among the concerns. */
+  readonly explainedGroups: readonly string[]
+}
+
+const noFindings: PipelineFindings = { sentence: '', concerns: [], explainsRefusals: false, explainedGroups: [] }
+
 /** Why there is no all-clear, although no group is known to need attention. */
 export type Uncertainty =
   | { readonly why: 'waiting' | 'no right' }
@@ -96,19 +107,22 @@ export function verdictOf(
   state: BrokerState | undefined,
   groups: readonly Concern[] | Uncertainty,
   nowMs: number,
+  pipeline: PipelineFindings = noFindings,
 ): Verdict {
-  const [late, doubt] = 'why' in groups ? [[], groups] : [groups, undefined]
+  const [found, doubt] = 'why' in groups ? [[], groups] : [groups, undefined]
+  const late = found.filter(({ name }) => !pipeline.explainedGroups.includes(name))
   const unchecked = doubt?.why === 'failed' ? [{ ...uncheckedGroups, detail: doubt.detail }] : []
-  const concerns = [...stateConcerns(state, nowMs), ...late, ...unchecked, ...sampleConcerns(samples)]
+  const ofSamples = sampleConcerns(samples).filter(({ name }) => name !== 'Writes' || !pipeline.explainsRefusals)
+  const concerns = [...stateConcerns(state, nowMs), ...pipeline.concerns, ...late, ...unchecked, ...ofSamples]
   const call = concerns.length === 0 ? '' : `${numberWord(concerns.length)} ${looks(concerns.length)}`
-  const troubles = problemsOf(state, late)
+  const troubles = problemsOf(state, late, pipeline.sentence)
   const worst = troubles.find(({ tone }) => tone === 'bad') ?? troubles[0]
   return { ...(worst ?? calmOf(samples, doubt)), call, concerns }
 }
 
 const uncheckedGroups = { name: 'Groups', href: '/groups', fact: 'Their lag is not known', sinceMs: 0 }
 
-function problemsOf(state: BrokerState | undefined, groups: readonly Concern[]): Headline[] {
+function problemsOf(state: BrokerState | undefined, groups: readonly Concern[], ofPipeline: string): Headline[] {
   const found: Headline[] = []
   const cluster = state?.cluster && clusterVerdictOf(state.cluster)
   if (cluster?.trouble) found.push({ sentence: cluster.trouble, tone: cluster.tone })
@@ -121,6 +135,7 @@ function problemsOf(state: BrokerState | undefined, groups: readonly Concern[]):
     const who = stopped.length === 1 ? `${stopped[0]!.name} has` : `${numberWord(stopped.length)} groups have`
     found.push({ sentence: `${who} stopped at a record that fails.`, tone: 'bad' })
   }
+  if (ofPipeline !== '') found.push({ sentence: ofPipeline, tone: 'warn' })
   if (groups.length > 0) {
     const who = groups.length === 1 ? `${groups[0]!.name} is` : `${numberWord(groups.length)} groups are`
     found.push({ sentence: `${who} behind.`, tone: 'warn' })
@@ -159,7 +174,7 @@ function stateConcerns(state: BrokerState | undefined, nowMs: number): Concern[]
   if (worst && worst.severity !== 'note') add('Cluster', worst.what, worst.remedy, '/cluster')
   const clock = state.cluster === undefined ? state.clockProblems?.[0] : undefined
   if (clock !== undefined) add('Clock', clock.what, clock.remedy)
-  for (const { what, remedy } of backupProblemsOf(state)) add('Backups', what, remedy)
+  for (const { what, remedy } of backupProblemsOf(state)) add('Backups', what, remedy, '/backups')
   if (damagedSegments > 0) {
     add('Storage', countOf(damagedSegments, 'damaged segment'), 'Their records can’t be read; the log names the files')
   }
@@ -194,7 +209,7 @@ function sampleConcerns(samples: readonly HistorySample[]): Concern[] {
     const count = refused.reduce((sum, sample) => sum + sample.refused, 0)
     const detail = `The last one at ${timeText(refused.at(-1)!.timeMs, 'm')}; each producer was told why`
     const fact = `${countOf(count, 'request')} refused`
-    concerns.push({ name: 'Writes', href: '', fact, detail, sinceMs: refused[0]!.timeMs })
+    concerns.push({ name: 'Writes', href: '/pipeline/refusals', fact, detail, sinceMs: refused[0]!.timeMs })
   }
   const add = (name: string, fact: string, detail: string, isSo: (sample: HistorySample) => boolean) => {
     let begin = samples.length

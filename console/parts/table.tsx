@@ -78,7 +78,7 @@ export function Gauge({ share, isLoad = false }: { share: number; isLoad?: boole
 }
 
 const phoneWidth = 760
-const windowWidth = signal(globalThis.innerWidth ?? 1440)
+export const windowWidth = signal(globalThis.innerWidth ?? 1440)
 globalThis.addEventListener?.('resize', () => {
   windowWidth.value = innerWidth
 })

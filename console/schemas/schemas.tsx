@@ -5,12 +5,18 @@
 import type { JSX } from 'preact'
 import { visible } from '#core/base/text/safe-text.js'
 import type { Reference } from '#core/wire/schemas/registry-rows.js'
-import { address, hrefOf, keep } from '../frame/address.js'
-import { Answered, Title } from '../parts/notice.js'
+import { address, hrefOf, keep, replace } from '../frame/address.js'
+import { may } from '../frame/session.js'
+import { Button } from '../parts/button.js'
+import { showDialog } from '../parts/dialog.js'
+import { Answered, Notice, Title } from '../parts/notice.js'
 import { Table } from '../parts/table.js'
 import { useAnswer } from '../store/answer.js'
+import { indented, partsOf } from '../topic/json-text.js'
 import { countOf } from '../words.js'
-import { askSubjects } from './registry.js'
+import { DeleteSchema, RegisterSchema, type SchemaDraft, topicOf } from './register.js'
+import { askRegistry, subjectPath } from './registry.js'
+import { subjectCells, subjectColumns, subjectPage } from './subject-list.js'
 
 interface Difference {
   readonly version: number
@@ -23,7 +29,6 @@ interface Difference {
   readonly lines: readonly string[]
 }
 
-const maxShown = 500
 const refreshMs = 5000
 
 export function Schemas(): JSX.Element {
@@ -32,15 +37,18 @@ export function Schemas(): JSX.Element {
 }
 
 function Subjects(): JSX.Element {
-  const search = address.value.query.get('q') ?? ''
-  const asked = useAnswer((_client, signal) => askSubjects<string[]>('', signal), '', refreshMs)
-  const found = asked.answer.value.value?.filter((one) => one.includes(search))
+  const { query } = address.value
+  const [search, offset] = [query.get('q') ?? '', Math.max(0, Math.floor(Number(query.get('offset'))) || 0)]
+  const asked = useAnswer(
+    (_client, signal) => subjectPage({ search, offset: `${offset}` }, signal),
+    `${offset} ${search}`,
+    refreshMs,
+    true,
+  )
+  const found = asked.answer.value.value
   return (
     <>
-      <Title
-        text="Schemas"
-        facts={found && `${found.length > maxShown ? `${maxShown} of ` : ''}${countOf(found.length, 'subject')}`}
-      >
+      <Title text="Schemas" facts={found && countOf(found.total, 'subject')}>
         <input
           type="search"
           id="filter"
@@ -50,33 +58,65 @@ function Subjects(): JSX.Element {
           autocomplete="off"
           spellcheck={false}
           value={search}
-          onInput={(event) => keep('q', event.currentTarget.value)}
+          onInput={(event) => replace(hrefOf(['schemas'], { q: event.currentTarget.value }))}
         />
+        {may('write', 'topic') && (
+          <Button look="main" onClick={() => showDialog(<RegisterSchema />)}>
+            Register a schema
+          </Button>
+        )}
       </Title>
       <Answered of={asked} what="The subjects">
-        {() => (
-          <Table
-            label="Subjects"
-            columns={[['Subject', 'grow name']]}
-            rows={found!.slice(0, maxShown).map((one) => [
-              <a key="" href={hrefOf(['schemas', one])}>
-                {one}
-              </a>,
-            ])}
-          />
-        )}
+        {({ items, total }) =>
+          total === 0 ? (
+            <Notice
+              title={search === '' ? 'There are no schemas yet' : 'No subject matches'}
+              text="The subject TOPIC-value has the schemas of a topic’s values."
+            />
+          ) : (
+            <>
+              <Table label="Subjects" columns={subjectColumns} rows={items.map(subjectCells)} />
+              {items.length < total && (
+                <p class="foot">
+                  {offset > 0 && <a href={hrefOf(['schemas'], { q: search })}>First page</a>}
+                  {offset + items.length < total && (
+                    <a href={hrefOf(['schemas'], { q: search, offset: `${offset + items.length}` })}>Next page</a>
+                  )}
+                </p>
+              )}
+            </>
+          )
+        }
       </Answered>
     </>
   )
 }
 
+/** Indents JSON without parsing its numbers, whose digits must stay. */
+function readable(schema: string): string {
+  const parts = partsOf(schema)
+  return parts === undefined
+    ? schema
+    : indented(parts)
+        .map(({ text }) => text)
+        .join('')
+}
+
 function Subject({ subject }: { subject: string }): JSX.Element {
   const { query } = address.value
-  const path = hrefOf([subject, 'versions', query.get('version') ?? 'latest', 'difference'], {
+  const path = hrefOf(['subjects', subject, 'versions', query.get('version') ?? 'latest', 'difference'], {
     from: query.get('from') ?? '',
   })
-  const asked = useAnswer((_client, signal) => askSubjects<Difference>(path, signal), path, refreshMs, true)
+  const asked = useAnswer((_client, signal) => askRegistry<Difference>(path, { signal }), path, refreshMs, true)
   const { value } = asked.answer.value
+  const draft = async (): Promise<string | undefined> => {
+    const like = await askRegistry<SchemaDraft>(`${subjectPath(subject)}/versions/${value!.version}`, {}).catch(
+      () => undefined,
+    )
+    if (like === undefined) return 'It can’t be read'
+    showDialog(<RegisterSchema subject={subject} like={{ ...like, schema: readable(like.schema) }} />)
+    return undefined
+  }
   const choice = (name: 'version' | 'from', label: string): JSX.Element => (
     <label>
       {label}{' '}
@@ -89,7 +129,25 @@ function Subject({ subject }: { subject: string }): JSX.Element {
   )
   return (
     <>
-      <Title text={subject} facts={value && `${value.schemaType}, id ${value.id}, level ${value.compatibilityLevel}`} />
+      <Title text={subject} facts={value && `${value.schemaType}, id ${value.id}, level ${value.compatibilityLevel}`}>
+        {value && (
+          <Button onClick={draft}>
+            {may('write', 'topic', topicOf(subject)) ? 'Check or add a version' : 'Check a version'}
+          </Button>
+        )}
+        {value && may('delete', 'topic', topicOf(subject)) && (
+          <Button
+            look="bad"
+            onClick={() =>
+              showDialog(
+                <DeleteSchema subject={subject} version={value.version} isOnly={value.versions.length === 1} />,
+              )
+            }
+          >
+            Delete
+          </Button>
+        )}
+      </Title>
       <Answered of={asked} what="The schema">
         {({ references, lines }) => (
           <>

@@ -9,6 +9,8 @@ import { RecordBatchView, RecordReader } from '#core/storage/log/record-batch.js
 import type { StreamState } from '#core/coordinators/streams/stream-state.js'
 import type { Client, TopicDescription } from '#src/client/exports.js'
 import { listKeys } from '../store/broker.js'
+import { decodedKeyRows } from './decoded-keys.js'
+import { decodedTopics } from './read-spans.js'
 import { type ShownRecord, shownRecord } from './records.js'
 
 export interface KeyRow {
@@ -23,7 +25,7 @@ export interface KeyRows {
   readonly next: ListPlace | undefined
 }
 
-interface Wanted {
+export interface Wanted {
   readonly topic: TopicDescription
   readonly prefix: string
   readonly from: ListPlace | undefined
@@ -32,13 +34,15 @@ interface Wanted {
 const pageRows = 200
 const start: ListPlace = { name: new Uint8Array(0), partition: 0 }
 
-export async function keyRows(client: Client, { topic, prefix, from }: Wanted, signal: AbortSignal): Promise<KeyRows> {
+export async function keyRows(client: Client, wanted: Wanted, signal: AbortSignal): Promise<KeyRows> {
+  const { topic, prefix, from } = wanted
+  const hasStreams = topic.configs['kind'] === 'streams'
+  if (decodedTopics.has(topic.name) && !hasStreams) return decodedKeyRows(wanted, pageRows, signal)
   const list: ListPartition = (partition, { cursor, limit }) => {
     const { partitionId } = topic.partitions[partition]!
     return listKeys(client, { partitionId, prefix: encodeUtf8(prefix), cursor, limit, belowOffset: -1 }, signal)
   }
   const { items, next } = await listTopicKeys([...topic.partitions.keys()], list, from ?? start, pageRows)
-  const hasStreams = topic.configs['kind'] === 'streams'
   const rows = items.map(({ name, partition, record }): KeyRow => {
     const reader = new RecordReader().over(new RecordBatchView(record.batch))
     reader.next()

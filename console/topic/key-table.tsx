@@ -15,10 +15,13 @@ import { useAnswer } from '../store/answer.js'
 import { countOf, dayText, isSameDay, sizeText, timeText } from '../words.js'
 import { lineOf } from './field-text.js'
 import { type KeyRow, keyRows } from './key-rows.js'
+import { decodedTopics } from './read-spans.js'
 import { RecordPane } from './record-pane.js'
 import { PartText } from './value-text.js'
 
 const refreshMs = 1000
+/** The broker decodes the records of a page one by one. */
+const decodedRefreshMs = 3000
 const looks = ['code', 'code', 'num low', 'num low', 'num low']
 
 function lengthText({ contentType, position }: StreamState): string {
@@ -90,7 +93,7 @@ export function KeyTable({ topic, prefix }: { topic: TopicDescription; prefix: s
   const asked = useAnswer(
     async (client, signal) => ({ ...(await keyRows(client, wanted, signal)), starts }),
     listKey,
-    refreshMs,
+    decodedTopics.size > 0 ? decodedRefreshMs : refreshMs,
     true,
   )
   const { error } = asked.answer.value

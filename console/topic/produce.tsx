@@ -4,6 +4,7 @@
  */
 import { useSignal } from '@preact/signals'
 import { useEffect, useMemo, useRef } from 'preact/hooks'
+import { decodedHeaders } from '#core/wire/schemas/framing.js'
 import type { Client, Producer } from '#src/client/exports.js'
 import { againHeader, deadLetterPrefix } from '#src/client/processing/dead-letters.js'
 import { address, hrefOf } from '../frame/address.js'
@@ -11,13 +12,15 @@ import { client } from '../frame/session.js'
 import { Command, commandLine } from '../parts/button.js'
 import { Answered, Problem } from '../parts/notice.js'
 import { quoted } from '../parts/quoted.js'
+import type { SubjectSummary } from '../schemas/subject-list.js'
 import { useAnswer } from '../store/answer.js'
 import { latencyText, timeText } from '../words.js'
+import { encoded, EncodingChoice, subjectsToEncode, useEncoding } from './encoding.js'
 import { isCut, textOf } from './field-text.js'
 import { checkHeaders, headersOf } from './headers.js'
 import { indented, partsOf } from './json-text.js'
 import { recordPlaceText, startPlaceOf } from './place.js'
-import { readSpans } from './read-spans.js'
+import { decodedTopics, readSpans } from './read-spans.js'
 import type { ShownRecord, Span } from './records.js'
 import { wholeTopics } from './start-offsets.js'
 import { TopicError } from './topic-error.js'
@@ -30,6 +33,7 @@ const maxCommandCharacters = 300
 interface Start {
   readonly partitionCount: number
   readonly like: ShownRecord | undefined
+  readonly subjects: readonly SubjectSummary[]
 }
 
 async function startOf(current: Client, topic: string, like: string, signal: AbortSignal): Promise<Start> {
@@ -40,7 +44,8 @@ async function startOf(current: Client, topic: string, like: string, signal: Abo
   // A user who may only write gets an empty form.
   const read = filled.length === 0 ? undefined : await readSpans(current, filled, 1, 'newest', signal).catch(() => {})
   const found = read?.lines.find((line) => line.kind === 'record')
-  return { partitionCount: whole.length, like: found }
+  const subjects = decodedTopics.has(topic) ? await subjectsToEncode(topic, signal) : []
+  return { partitionCount: whole.length, like: found, subjects }
 }
 
 function spansAt(whole: readonly Span[], partition: number, offset: number): Span[] {
@@ -72,7 +77,9 @@ function failedGroupOf(record: ShownRecord | undefined): string {
 }
 
 function headersText(record: ShownRecord | undefined): string {
-  const known = record?.headers.map(({ name, value }) => `${name}=${(value && textOf(value)) ?? ''}`)
+  // Decoding has added these, and the stored record lacks them.
+  const stored = record?.headers.filter(({ name }) => name !== decodedHeaders.key && name !== decodedHeaders.value)
+  const known = stored?.map(({ name, value }) => `${name}=${(value && textOf(value)) ?? ''}`)
   const group = failedGroupOf(record)
   // Without this header, a copy of a dead letter is just another dead letter.
   if (group !== '' && !record?.headers.some(({ name }) => name === againHeader)) known?.push(`${againHeader}=${group}`)
@@ -101,9 +108,10 @@ interface Sent {
   readonly tookMs: number
 }
 
-function Form({ topic, start: { partitionCount, like } }: { topic: string; start: Start }) {
+function Form({ topic, start: { partitionCount, like, subjects } }: { topic: string; start: Start }) {
   const key = useSignal((like?.key && textOf(like.key)) ?? '')
   const value = useSignal(editableText(like))
+  const [ofKey, ofValue] = [useEncoding(topic, 'key', subjects, like), useEncoding(topic, 'value', subjects, like)]
   const headers = useSignal(headersText(like))
   // A copy marks a letter as sent back only within its partition.
   const partition = useSignal(failedGroupOf(like) === '' ? '' : String(like!.partition))
@@ -117,7 +125,11 @@ function Form({ topic, start: { partitionCount, like } }: { topic: string; start
   const doubted = useSignal<string | undefined>(undefined)
   const wasJson = useMemo(() => jsonProblem(editableText(like)) === undefined, [like])
   const problem = jsonProblem(value.value)
-  const isBroken = problem !== undefined && value.value.trim() !== '' && (wasJson || /^\s*[{[]/.test(value.value))
+  const isBroken =
+    !ofValue.isOn.value &&
+    problem !== undefined &&
+    value.value.trim() !== '' &&
+    (wasJson || /^\s*[{[]/.test(value.value))
   const isDoubted = isBroken && doubted.value === value.value
   const send = async () => {
     if (isBusy.value) return
@@ -133,13 +145,15 @@ function Form({ topic, start: { partitionCount, like } }: { topic: string; start
       return
     }
     isBusy.value = true
-    const startMs = performance.now()
     try {
+      const keyBytes = key.value === '' ? null : await encoded(ofKey, key.value)
+      const valueBytes = await encoded(ofValue, value.value)
+      const startMs = performance.now()
       producer.current ??= client.value!.producer({ deliveryTimeoutMs: 10_000 })
       const stored = await producer.current.send({
         topic,
-        key: key.value === '' ? null : key.value,
-        value: value.value,
+        key: keyBytes,
+        value: valueBytes,
         headers: headersOf(headers.value),
         partition: partition.value === '' ? undefined : Number(partition.value),
       })
@@ -153,6 +167,9 @@ function Form({ topic, start: { partitionCount, like } }: { topic: string; start
   const options = [
     ...(key.value === '' ? [] : [`--key ${quoted(key.value)}`]),
     ...headersOf(headers.value).map(([name, text]) => `-H ${quoted(`${name}=${text}`)}`),
+    ...(ofValue.isOn.value
+      ? [ofValue.message.value === '' ? '--encode' : `--message ${quoted(ofValue.message.value)}`]
+      : []),
     ...(partition.value === '' ? [] : [`--partition ${partition.value}`]),
   ].join(' ')
   const parts = partsOf(value.value)
@@ -187,6 +204,7 @@ function Form({ topic, start: { partitionCount, like } }: { topic: string; start
             key.value = event.currentTarget.value
           }}
         />
+        {ofKey.subject && [<span key="gap" />, <EncodingChoice key="choice" of={ofKey} />]}
         <label for="value">Value</label>
         <div>
           <textarea
@@ -201,8 +219,9 @@ function Form({ topic, start: { partitionCount, like } }: { topic: string; start
             }}
           />
           <p id="check" class={isBroken ? 'bad' : 'faint'}>
-            {checkText(value.value, problem)}
+            {ofValue.isOn.value && problem !== undefined ? 'It must be JSON' : checkText(value.value, problem)}
           </p>
+          <EncodingChoice of={ofValue} />
         </div>
         <label for="headers">Headers</label>
         <input
@@ -265,7 +284,11 @@ function Form({ topic, start: { partitionCount, like } }: { topic: string; start
           </ol>
         </div>
         <h2>The same as a command</h2>
-        <Command text={command} />
+        {ofKey.isOn.value && key.value !== '' ? (
+          <p class="note">The command line doesn’t encode keys.</p>
+        ) : (
+          <Command text={command} />
+        )}
       </section>
     </div>
   )

@@ -5,20 +5,18 @@
 import type { ComponentType } from 'preact'
 import type { TopicCopies, TopicSummary } from '#core/wire/protocol/codecs.generated.js'
 import { address, hrefOf } from '../frame/address.js'
+import { later } from '../frame/later.js'
 import { may, me } from '../frame/session.js'
 import { Blank, Fact, Notice, Title } from '../parts/notice.js'
 import { useAnswer } from '../store/answer.js'
 import { Copies, copiesOf, worstOf } from '../topics/copies.js'
 import { writtenShown } from '../topics/rates.js'
 import { countText, rateText, sizeText, spanText } from '../words.js'
-import { Chart } from './chart.js'
 import { TopicConfiguration } from './configuration.js'
-import { Keys } from './keys.js'
 import { Messages } from './messages.js'
 import { Partitions } from './partitions.js'
-import { Produce } from './produce.js'
 import { summariesOf } from './summaries.js'
-import { hasSubject } from '../schemas/registry.js'
+import { subjectsOf } from '../schemas/registry.js'
 import { decodedTopics } from './read-spans.js'
 
 const refreshMs = 1000
@@ -37,11 +35,17 @@ interface Tab {
 
 const tabs: readonly Tab[] = [
   { path: 'messages', name: 'Messages' },
-  { path: 'keys', name: 'Keys', show: Keys },
-  { path: 'chart', name: 'Chart', show: Chart },
+  { path: 'about', name: 'About', show: later((all) => all.About) },
+  { path: 'keys', name: 'Keys', show: later((all) => all.Keys) },
+  { path: 'chart', name: 'Chart', show: later((all) => all.Chart) },
   { path: 'partitions', name: 'Partitions', show: Partitions },
   { path: 'configuration', name: 'Configuration', show: TopicConfiguration },
-  { path: 'produce', name: 'Produce', show: Produce, isOpen: (topic) => may('write', 'topic', topic) },
+  {
+    path: 'produce',
+    name: 'Produce',
+    show: later((all) => all.Produce),
+    isOpen: (topic) => may('write', 'topic', topic),
+  },
 ]
 
 function Facts({ summaries, copies }: { summaries: readonly TopicSummary[]; copies: readonly TopicCopies[] }) {
@@ -78,8 +82,9 @@ function Facts({ summaries, copies }: { summaries: readonly TopicSummary[]; copi
 function useDecoding(topics: readonly string[], isWanted: boolean): boolean {
   const hasRegistry = me.value?.features.includes('schemas') === true
   const { value } = useAnswer(
-    (_client, signal) => Promise.all(topics.map(async (topic) => hasRegistry && hasSubject(topic, signal))),
-    topics.join(),
+    (_client, signal) =>
+      Promise.all(topics.map(async (topic) => hasRegistry && (await subjectsOf(topic, signal)).length > 0)),
+    `${hasRegistry} ${topics.join()}`,
   ).answer.value
   decodedTopics.clear()
   for (const [index, topic] of topics.entries()) if (isWanted && value?.[index]) decodedTopics.add(topic)
@@ -100,8 +105,7 @@ export function Topic() {
   const tab = open.find((one) => one.path === path)
   const { query } = address.value
   const kept = Object.fromEntries(query)
-  // The form for producing needs the stored bytes, or it would send JSON to a topic of Avro.
-  const isKnown = useDecoding(topics, (path === 'messages' || path === 'chart') && !query.has('stored'))
+  const isKnown = useDecoding(topics, ['messages', 'chart', 'keys', 'produce'].includes(path) && !query.has('stored'))
   return (
     <>
       <Title text={topics.join(' + ')} facts={<Facts summaries={summaries} copies={copies} />} />

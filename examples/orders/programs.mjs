@@ -17,18 +17,27 @@ export const ending = new AbortController()
 /** @type {(() => unknown)[]} */
 export const cleanups = []
 
-/** @type {(name: string, command: string[], options: import('node:child_process').SpawnOptions) => void} */
+/**
+ * Returns a function that ends the program alone. If it ends in any other way, everything ends.
+ * @type {(name: string, command: string[], options: import('node:child_process').SpawnOptions) => () => unknown}
+ */
 export function startProgram(name, [file, ...args], options) {
   // In a process group of its own, it doesn't get the terminal's Ctrl-C before its turn.
   const child = spawn(file, args, { ...options, detached: true })
   let output = ''
+  let isWanted = true
   for (const stream of [child.stdout, child.stderr])
     stream.on('data', (text) => (output = (output + text).slice(-2000)))
   const closed = once(child, 'close').then(
-    () => ending.abort(new Error(`${name} has ended:\n${output}`)),
+    () => isWanted && ending.abort(new Error(`${name} has ended:\n${output}`)),
     (error) => ending.abort(error),
   )
-  cleanups.push(() => child.kill('SIGINT') && closed)
+  const stop = () => {
+    isWanted = false
+    return child.kill('SIGINT') && closed
+  }
+  cleanups.push(stop)
+  return stop
 }
 
 /** @type {(name: string) => string} */
@@ -51,7 +60,7 @@ async function freePort() {
   return port
 }
 
-/** @type {() => Promise<{ url: string, sql: (text: string) => Promise<unknown> }>} */
+/** @type {() => Promise<{ url: string, sql: (text: string) => Promise<unknown>, stop: () => unknown }>} */
 export async function startPostgres() {
   const [initdb, postgres, psql] = ['initdb', 'postgres', 'psql'].map(postgresProgram)
   const options = { cwd: mkdtempSync(join(tmpdir(), 'streambus-orders-')) }
@@ -65,10 +74,14 @@ export async function startPostgres() {
   await run(initdb, ['-D', '.', '-U', 'shop', '-A', 'trust', '-E', 'UTF8', '--no-locale', '--no-sync'], options)
   const port = await freePort()
   const settings = ['--wal_level=logical', '--max_slot_wal_keep_size=1GB']
-  startProgram('PostgreSQL', [postgres, '-D', '.', '-h', '127.0.0.1', '-p', `${port}`, '-k', '', ...settings], options)
+  const stop = startProgram(
+    'PostgreSQL',
+    [postgres, '-D', '.', '-h', '127.0.0.1', '-p', `${port}`, '-k', '', ...settings],
+    options,
+  )
   const url = `postgres://shop@127.0.0.1:${port}/postgres`
   /** @type {(text: string) => Promise<unknown>} */
   const sql = (text) => run(psql, ['-X', '-c', text, url])
   while (!(await sql('SELECT 1').catch(() => false))) await delay(100, undefined, { signal: ending.signal })
-  return { url, sql }
+  return { url, sql, stop }
 }

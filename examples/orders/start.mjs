@@ -1,13 +1,16 @@
 /**
- * Starts PostgreSQL, a broker, the connector, the flow and the page's server, and inserts orders until Ctrl-C.
+ * Starts PostgreSQL, a broker, the connectors, the flow and the page's server, and inserts orders until Ctrl-C.
  */
+import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
-import { readFileSync } from 'node:fs'
+import { mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
+import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
 import { prepareToRun } from '../../tools/prepare.mjs'
+import { startNeighbours } from './neighbours.mjs'
 import { cleanups, ending, startPostgres, startProgram } from './programs.mjs'
 import { addSales } from './sales.mjs'
 
@@ -24,12 +27,18 @@ const insertOrders = `
   SELECT (ARRAY['Brazil', 'Germany', 'India', 'Japan', 'Kenya'])[1 + floor(5 * random())], 500 + 9500 * random()
   FROM generate_series(1, 5)`
 
+const faults = ['postgres', 'webhook', 'schema', 'flow', 'backups']
+const faultAfterSeconds = 5
+/** The faults that have begun. */
+const broken = new Set()
+
 /** @type {(path: string) => string} */
 const here = (path) => join(import.meta.dirname, path)
 
 /** @type {(files: Map<string, string | Buffer>) => Promise<string>} */
 async function serve(files) {
   const server = createServer(({ url }, response) => {
+    if (url === '/billing') return response.writeHead(broken.has('webhook') ? 500 : 204).end()
     const type = url === '/' ? 'text/html' : 'text/javascript'
     response.writeHead(files.has(url) ? 200 : 404, { 'content-type': type }).end(files.get(url))
   })
@@ -40,17 +49,23 @@ async function serve(files) {
 
 /** @type {() => Promise<never>} */
 async function main() {
-  const { values } = parseArgs({ options: { 'no-orders': { type: 'boolean' } } })
+  const { values } = parseArgs({ options: { 'no-orders': { type: 'boolean' }, break: { type: 'string' } } })
+  const wanted = values.break?.split(',') ?? []
+  const unknown = wanted.find((fault) => !faults.includes(fault))
+  if (unknown !== undefined) throw new Error(`--break is "${unknown}"; use ${faults.join(', ')}`)
   const { signal } = ending
   console.log('Starting PostgreSQL ...')
   const database = await startPostgres()
   await database.sql(createTable)
 
-  console.log('Starting the broker, the connector and the flow ...')
+  console.log('Starting the broker, the connectors and the flow ...')
   const paths = { '/': 'index.html', '/page.js': 'page.js', '/streambus.js': '../../dist/client/browser.min.js' }
   const files = new Map(Object.entries(paths).map(([url, path]) => [url, readFileSync(here(path))]))
   const origin = await serve(files)
-  const broker = await startBroker({ temporary: true, port: 0, shards: 1, allowedOrigins: [origin] })
+  const folder = mkdtempSync(join(tmpdir(), 'streambus-orders-'))
+  cleanups.push(() => rmSync(folder, { recursive: true, force: true }))
+  const archiveUrl = join(folder, 'backups')
+  const broker = await startBroker({ temporary: true, port: 0, shards: 1, allowedOrigins: [origin], archiveUrl })
   cleanups.push(() => broker.close())
   const server = `127.0.0.1:${broker.port}`
   files.set('/settings.js', `export const server = '${server}'`)
@@ -59,11 +74,15 @@ async function main() {
   for (const name of ['shop.public.orders', 'revenue']) await client.admin().createTopic({ name })
 
   const command = [here('../../bin/streambus.js'), 'connect', '--server', server, '--config', here('connectors.yaml')]
-  startProgram('The connector', [process.execPath, ...command], { env: { DATABASE_URL: database.url } })
+  const webhook = { WEBHOOK_URL: `${origin}/billing`, WEBHOOK_SECRET: `whsec_${randomBytes(32).toString('base64')}` }
+  startProgram('The worker of the connectors', [process.execPath, ...command], {
+    env: { DATABASE_URL: database.url, ...webhook },
+  })
+  const sendRefund = await startNeighbours(connect, server)
 
   const app = flow(client, 'sales', { idle: '3s' })
   addSales(app)
-  app.run({ endOnSignal: false }).catch((error) => ending.abort(error))
+  app.run({ endOnSignal: false }).catch((error) => broken.has('flow') || ending.abort(error))
   const names = ['sales.total', 'sales.window']
   while ((await client.admin().listTopics({ names })).length < names.length) await delay(50, undefined, { signal })
 
@@ -73,8 +92,23 @@ The console   http://${server}
 Your order    psql ${database.url} -c "INSERT INTO orders VALUES (DEFAULT, 'Iceland', 25000)"
 
 Ctrl-C ends everything and deletes the data.`)
-  for (;;) {
-    if (!values['no-orders']) await database.sql(insertOrders)
+  const breakers = {
+    postgres: database.stop,
+    flow: () => client.producer().send({ topic: 'shop.public.orders', key: 'typo', value: 'not JSON' }),
+    backups: () => {
+      renameSync(archiveUrl, `${archiveUrl}.away`)
+      writeFileSync(archiveUrl, '')
+    },
+  }
+  for (let seconds = 0; ; seconds++) {
+    for (const fault of seconds === faultAfterSeconds ? wanted : []) {
+      broken.add(fault)
+      await breakers[fault]?.()
+      console.log(`Broken on purpose: ${fault}. Look for it in the console.`)
+    }
+    if (!values['no-orders'] && !broken.has('postgres')) await database.sql(insertOrders)
+    // Like many a service, it drops its errors.
+    await sendRefund({ cents: broken.has('schema') ? '12.50' : 1250 }).catch(() => {})
     await delay(1000, undefined, { signal })
   }
 }

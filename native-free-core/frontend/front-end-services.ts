@@ -196,7 +196,8 @@ export class BaseServices<Context extends BaseOperationContext = BaseOperationCo
     const name = isError ? cause.name : errorNameOf(errorCodeIn(cause.code))
     const topic = cluster.image().partitionById(partitionId)?.topic.name
     metrics.refusedWrite(name)
-    if (topic !== undefined) metrics.writes.refuse(writer, topic, name, () => (isError ? cause : this.errorIn(cause)).message)
+    if (topic !== undefined)
+      metrics.writes.refuse(writer, topic, name, () => (isError ? cause : this.errorIn(cause)).message)
   }
 
   throttled(key: string, limit: number): StreamBusError {

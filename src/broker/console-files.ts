@@ -1,6 +1,6 @@
 /**
  * Reads the built console once, at startup. The single executable replaces this file with its own version.
- * Runs on: main. Touches: three files of the package.
+ * Runs on: main. Touches: a few files of the package.
  */
 import { existsSync, readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'

@@ -7,11 +7,9 @@ import { gzip } from 'node:zlib'
 import type { ConsoleFile, ConsoleFiles } from './gateway/console-page.js'
 import { readConsoleFile } from './console-files.js'
 
-const files = [
-  ['/', 'index.html', 'text/html'],
-  ['/console.css', 'console.css', 'text/css'],
-  ['/console.js', 'console.js', 'text/javascript'],
-] as const
+const types: Readonly<Record<string, string>> = { html: 'text/html', css: 'text/css', js: 'text/javascript' }
+/** The names of further scripts have a hash, so an open page never loads a part of another release. */
+const linkedFile = /\/(console(?:-[\w-]+)?\.(?:js|css))["']/g
 
 let known: ConsoleFiles | undefined
 
@@ -23,11 +21,18 @@ export function consolePages(): ConsoleFiles {
 
 function readPages(): ConsoleFiles {
   const pages = new Map<string, ConsoleFile>()
-  for (const [path, name, type] of files) {
+  const names = new Set(['index.html'])
+  for (const name of names) {
     const text = readConsoleFile(name)
     if (text === undefined) return new Map()
     const tag = `"${createHash('sha256').update(text).digest('base64url').slice(0, 22)}"`
-    pages.set(path, { contentType: `${type}; charset=utf-8`, text, tag, gzipped: gzippedOnce(text) })
+    for (const [, linked] of text.matchAll(linkedFile)) names.add(linked!)
+    pages.set(name === 'index.html' ? '/' : `/${name}`, {
+      contentType: `${types[name.split('.').at(-1)!]}; charset=utf-8`,
+      text,
+      tag,
+      gzipped: gzippedOnce(text),
+    })
   }
   return pages
 }

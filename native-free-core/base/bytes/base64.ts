@@ -15,3 +15,16 @@ export function encodeBase64(bytes: Uint8Array): string {
   }
   return decodeUtf8(text.fill(padding, Math.ceil((4 * bytes.length) / 3)))
 }
+
+/** Returns undefined for a character that isn't a digit of base64. Padding is optional. */
+export function decodeBase64(text: string): Uint8Array | undefined {
+  const length = text.length - (text.endsWith('==') ? 2 : text.endsWith('=') ? 1 : 0)
+  const bytes = new Uint8Array(Math.floor((3 * length) / 4))
+  for (let from = 0, to = 0, bits = 0; from < length; from++) {
+    const digit = digits.indexOf(text.charCodeAt(from))
+    if (digit < 0) return undefined
+    bits = (bits << 6) | digit
+    if (from % 4 !== 0) bytes[to++] = bits >> (6 - 2 * (from % 4))
+  }
+  return bytes
+}

@@ -199,7 +199,13 @@ export class History {
     this.events.push(event)
     if (this.events.length <= fixedLimits.historyEvents) return
     // Changes go first, so that they can't push out a crash or a failover.
-    this.events.splice(Math.max(0, this.events.findIndex(({ kind }) => kind === 'change')), 1)
+    this.events.splice(
+      Math.max(
+        0,
+        this.events.findIndex(({ kind }) => kind === 'change'),
+      ),
+      1,
+    )
   }
 
   /** Somebody asked for a change. */

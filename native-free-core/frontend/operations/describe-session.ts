@@ -45,6 +45,7 @@ export const describeSession: Operation<codecs.DescribeSessionRequest, codecs.De
     const { principal, connectionId } = caller
     const offered = cluster.leaders === undefined ? [...features] : [...features, 'cluster']
     if (services.context.audit.topic && authorize(principal, 'read', 'topic', auditTopicName)) offered.push('audit')
+    if (cluster.archive !== undefined && authorize(principal, 'describe', 'cluster', '')) offered.push('backups')
     if (hasRegistry(cluster.image())) offered.push('schemas')
     // Tickets go to the visitors of web pages, who shouldn't learn internal addresses.
     if (config.tracingLink !== '' && principal.ticket === undefined)

@@ -109,7 +109,8 @@ export class ConnectorReader {
       let cursor: Uint8Array = new Uint8Array(0)
       do {
         const page = await keys.list(partitionId, encoder.encode(prefix), { cursor, limit: maxConnectors })
-        for (const record of keyRecordsIn(page.batches)) found.set(decoder.decode(record.key).slice(prefix.length), record)
+        for (const record of keyRecordsIn(page.batches))
+          found.set(decoder.decode(record.key).slice(prefix.length), record)
         cursor = page.cursor
       } while (cursor.length > 0 && found.size < 2 * maxConnectors)
     }

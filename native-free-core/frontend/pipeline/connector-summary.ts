@@ -82,6 +82,13 @@ export function connectorSummaryOf(
   }
 }
 
+/** Its problem, or else its state. A worker takes a moment to follow a change of the target. */
+export function connectorStateText({ problem, state, target }: ConnectorSummary): string {
+  if (problem !== '') return target === 'PAUSED' && state === 'UNASSIGNED' ? `paused, and ${problem}` : problem
+  if (state === target || state === 'UNASSIGNED') return target.toLowerCase()
+  return target === 'RUNNING' ? 'starting' : target === 'PAUSED' ? 'pausing' : 'stopping'
+}
+
 function problemOf(target: string, status: ConnectorStatus | undefined): string {
   if (status === undefined) return target === 'STOPPED' ? '' : 'has no worker'
   if (status.state === 'FAILED') return 'has failed'

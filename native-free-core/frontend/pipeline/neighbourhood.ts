@@ -14,7 +14,8 @@ export interface Reach {
 
 /** Stuck edges come first, and then busy ones. The order of the rest stays the same from one answer to the next. */
 function byInterest(one: PipelineEdge, other: PipelineEdge): number {
-  const rank = ({ problem, perS }: PipelineEdge): number => (problem !== '' ? 99 : perS > 0 ? Math.floor(Math.log10(perS + 1)) : -1)
+  const rank = ({ problem, perS }: PipelineEdge): number =>
+    problem !== '' ? 99 : perS > 0 ? Math.floor(Math.log10(perS + 1)) : -1
   return rank(other) - rank(one) || byEnds(one, other)
 }
 
@@ -23,7 +24,10 @@ const byEnds = (one: PipelineEdge, other: PipelineEdge): number =>
 
 /** Returns the topic of the edge that needs a look most, or an empty string. */
 export function defaultCentre(edges: readonly PipelineEdge[]): string {
-  const best = edges.reduce<PipelineEdge | undefined>((one, other) => (one && byInterest(one, other) < 0 ? one : other), undefined)
+  const best = edges.reduce<PipelineEdge | undefined>(
+    (one, other) => (one && byInterest(one, other) < 0 ? one : other),
+    undefined,
+  )
   return best === undefined ? '' : best.from.startsWith('topic:') ? best.from : best.to
 }
 
@@ -40,7 +44,9 @@ export function neighbourhoodOf(
   for (let depth = 0; depth < reach.depth; depth++) {
     for (const end of ['from', 'to'] as const) {
       const next = fronts[end].flatMap((id) => (sides[end].get(id) ?? []).sort(byInterest).slice(0, reach.neighbours))
-      fronts[end] = next.map((edge) => edge[end]).filter((id) => shown.size < reach.nodes && !shown.has(id) && shown.add(id))
+      fronts[end] = next
+        .map((edge) => edge[end])
+        .filter((id) => shown.size < reach.nodes && !shown.has(id) && shown.add(id))
     }
   }
   const moreOf = (id: string, end: 'from' | 'to'): number =>

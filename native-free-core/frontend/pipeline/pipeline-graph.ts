@@ -77,17 +77,23 @@ export class PipelineGraph {
   private addFlow({ name, problem, reason, inputs, outputs, inner, deadLetters }: FlowSummary): void {
     const id = this.node('flow', name, name, '', problem && `${problem}: ${reason}`)
     this.groupNodes.set(name, id)
-    this.connect(id, inputs, [...outputs, deadLetters])
+    this.connect(id, inputs, outputs)
     const written = new Set([...outputs, ...inner, deadLetters])
     for (const client of this.sources.flowClients.get(name) ?? []) this.claim(client, id, (topic) => written.has(topic))
   }
 
   private addConnector(connector: ConnectorSummary): void {
     const { name, group, problem, reason, inputs, tables, prefixes, deadLetters } = connector
-    const id = this.node('connector', connectorPath(connector), name, connector.class, problem && `${problem}: ${reason}`)
+    const id = this.node(
+      'connector',
+      connectorPath(connector),
+      name,
+      connector.class,
+      problem && `${problem}: ${reason}`,
+    )
     this.groupNodes.set(`${workerGroupOf(group)}.${name}`, id)
     this.workerTopics.add(configTopicOf(group)).add(stateTopicOf(group))
-    this.connect(id, inputs, [...tables.map(({ topic }) => topic), deadLetters])
+    this.connect(id, inputs, tables.map(({ topic }) => topic))
     const writes = (topic: string): boolean => topic === deadLetters || prefixes.some((one) => topic.startsWith(one))
     // A worker is whoever writes the statuses.
     for (const one of this.sources.writers) if (one.topic === stateTopicOf(group)) this.claim(one, id, writes)

@@ -44,7 +44,12 @@ export const pipelineQuery: BrokerQuery<Wanted, BrokerPart> = {
   isRequest: objectOf({ topic: (value) => value === null || isString(value) }),
   isAnswer: objectOf({
     writers: listOf(
-      objectOf({ ...strings('topic user client error message'), refused: isCount, perS: isNumber, refusedAgeMs: isNumber }),
+      objectOf({
+        ...strings('topic user client error message'),
+        refused: isCount,
+        perS: isNumber,
+        refusedAgeMs: isNumber,
+      }),
     ),
     reports: listOf(objectOf({ ...strings('name user client'), report: isFlowReport, ageMs: isNumber })),
   }),
@@ -96,21 +101,30 @@ export class Pipeline {
       this.connectors.read(),
     ])
     const parts = [this.partHere(wanted), ...answers.values()]
-    const may = (operation: 'describe' | 'read', topic: string): boolean => authorize(principal, operation, 'topic', topic)
+    const may = (operation: 'describe' | 'read', topic: string): boolean =>
+      authorize(principal, operation, 'topic', topic)
     const writers = parts
       .flatMap((part) => part.writers)
       .filter(({ topic }) => may('describe', topic))
       .map((row): SeenWriter => {
         // The holder of a ticket has its signer's name.
         const isOwn = row.user === principal.name && principal.ticket === undefined
-        return { ...row, isOther: !isOwn && !principal.seesOthers, message: isOwn || may('read', row.topic) ? row.message : '' }
+        return {
+          ...row,
+          isOther: !isOwn && !principal.seesOthers,
+          message: isOwn || may('read', row.topic) ? row.message : '',
+        }
       })
     const readable = groups.filter(({ group }) => may('read', configTopicOf(group)) && may('read', stateTopicOf(group)))
-    const reports = parts.flatMap((part) => part.reports).filter(({ name }) => authorize(principal, 'describe', 'group', name))
+    const reports = parts
+      .flatMap((part) => part.reports)
+      .filter(({ name }) => authorize(principal, 'describe', 'group', name))
     const flowClients = byFlow(reports)
     // Asking for the readings makes the broker sample all groups, which only flows need here.
     const readings = flowClients.size > 0 ? this.services.lags.readings() : undefined
-    const flows = [...flowClients].flatMap(([name, kept]) => this.flowOf(kept, readings?.get(name), (topic) => may('describe', topic)))
+    const flows = [...flowClients].flatMap(([name, kept]) =>
+      this.flowOf(kept, readings?.get(name), (topic) => may('describe', topic)),
+    )
     return {
       writers,
       connectors: readable.flatMap((one) => one.connectors),
@@ -121,7 +135,11 @@ export class Pipeline {
     }
   }
 
-  private flowOf(reports: readonly KeptReport[], topics: ReadonlyMap<string, Reading> | undefined, mayDescribe: (topic: string) => boolean): documents.FlowSummary[] {
+  private flowOf(
+    reports: readonly KeptReport[],
+    topics: ReadonlyMap<string, Reading> | undefined,
+    mayDescribe: (topic: string) => boolean,
+  ): documents.FlowSummary[] {
     const { lags } = this.services
     const newest = reports[0]!
     if (topics === undefined && lags.isWhole && isGone(newest) && newest.ageMs > withoutGroupMs) return []
@@ -148,19 +166,29 @@ export class Pipeline {
       const topic = image.topicByName(name)
       return topic !== undefined && topic.isInternal !== true && context.authorize(principal, 'describe', 'topic', name)
     }
-    const readings = new Map([...lags.readings()].filter(([one]) => context.authorize(principal, 'describe', 'group', one)))
+    const readings = new Map(
+      [...lags.readings()].filter(([one]) => context.authorize(principal, 'describe', 'group', one)),
+    )
     const graph = new PipelineGraph({ ...seen, readings, shows })
     if (around.startsWith('topic:') && shows(around.slice('topic:'.length))) graph.topic(around.slice('topic:'.length))
     const centre = around || defaultCentre(graph.edges)
     const { nodes, edges } = neighbourhoodOf(graph, centre, reach)
-    const sinks = new Map(seen.connectors.map((one) => [`connector:${connectorPath(one)}`, `${workerGroupOf(one.group)}.${one.name}`]))
+    const sinks = new Map(
+      seen.connectors.map((one) => [`connector:${connectorPath(one)}`, `${workerGroupOf(one.group)}.${one.name}`]),
+    )
     const explained = edges.map(async (edge) => {
       const group = edge.to.startsWith('group:') ? edge.to.slice('group:'.length) : sinks.get(edge.to)
       if (group === undefined || edge.lagMs <= 0 || !readings.has(group)) return edge
       const reason = await this.stopReason(group, image.topicByName(edge.from.slice('topic:'.length))!.topicId)
       return reason === undefined ? edge : { ...edge, problem: `has stopped at a record: ${reason}` }
     })
-    return { centre, nodes, edges: await Promise.all(explained), isWhole: lags.isWhole, missingBrokers: seen.missingBrokers }
+    return {
+      centre,
+      nodes,
+      edges: await Promise.all(explained),
+      isWhole: lags.isWhole,
+      missingBrokers: seen.missingBrokers,
+    }
   }
 
   /** Our consumers commit `{"stopped":"why"}` with the offset of a record that has run out of attempts. */
@@ -189,7 +217,12 @@ function refusalsOf(writers: readonly SeenWriter[]): documents.RefusedWrites[] {
     const [user, client] = who.isOther ? ['', ''] : [who.user, who.client]
     const key = JSON.stringify([topic, user, client])
     const known = rows.get(key)
-    rows.set(key, known ? { ...known, count: known.count + count } : { topic, user, client, count, error, message, ageMs })
+    rows.set(
+      key,
+      known
+        ? { ...known, count: known.count + count }
+        : { topic, user, client, count, error, isFinal: isFinal({ error }), message, ageMs },
+    )
   }
   return [...rows.values()].slice(0, maxRefusals)
 }

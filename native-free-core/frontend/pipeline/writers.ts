@@ -14,13 +14,16 @@ export interface WriterRow extends Omit<WriteCount, 'records' | 'error'> {
 }
 
 interface Entry {
-  row: Omit<WriterRow, 'refusedAgeMs'>
-  activeMs: number
-  refusedMs: number
+  readonly row: Omit<WriterRow, 'perS' | 'refusedAgeMs'>
+  /** Those of the last few spans. */
+  rates: readonly number[]
+  readonly activeMs: number
+  readonly refusedMs: number
 }
 
-/** Workers report once a second, so the rate of a shorter span would jump. */
-const minSpanMs = 4000
+const minSpanMs = 1900
+/** Many writers send in bursts, so a rate covers about 20 seconds. */
+const maxSpans = 10
 
 export class Writers {
   private readonly counters: WriteCounters
@@ -42,17 +45,18 @@ export class Writers {
     for (const [key, entry] of this.entries) {
       if (entry.activeMs === nowMs) break
       if (nowMs - entry.activeMs > hourMs || this.entries.size > fixedLimits.pipelineWriters) this.entries.delete(key)
-      else if (entry.row.perS > 0) entry.row = { ...entry.row, perS: 0 }
+      else if (entry.rates.some((rate) => rate > 0)) entry.rates = [...entry.rates, 0].slice(-maxSpans)
     }
   }
 
   /** The most recent writers come first. */
   rows(nowMs: number): WriterRow[] {
-    return Array.from(this.entries.values(), ({ row, refusedMs }) =>
-      nowMs - refusedMs > hourMs
-        ? { ...row, refused: 0, error: '', message: '', refusedAgeMs: -1 }
-        : { ...row, refusedAgeMs: nowMs - refusedMs },
-    ).reverse()
+    return Array.from(this.entries.values(), ({ row, rates, refusedMs }) => {
+      const perS = rates.reduce((sum, rate) => sum + rate, 0) / rates.length
+      return nowMs - refusedMs > hourMs
+        ? { ...row, perS, refused: 0, error: '', message: '', refusedAgeMs: -1 }
+        : { ...row, perS, refusedAgeMs: nowMs - refusedMs }
+    }).reverse()
   }
 
   private add({ records, ...count }: WriteCount, spanMs: number, nowMs: number): void {
@@ -60,8 +64,9 @@ export class Writers {
     const known = this.entries.get(key)
     const refusedMs = known?.refusedMs ?? Number.NEGATIVE_INFINITY
     const refused = count.refused + (nowMs - refusedMs > hourMs ? 0 : known!.row.refused)
-    const row = { ...(count.refused > 0 ? count : (known?.row ?? count)), refused, perS: (1000 * records) / spanMs }
+    const row = { ...(count.refused > 0 ? count : (known?.row ?? count)), refused }
+    const rates = [...(known?.rates ?? []), (1000 * records) / spanMs].slice(-maxSpans)
     this.entries.delete(key)
-    this.entries.set(key, { row, activeMs: nowMs, refusedMs: count.refused > 0 ? nowMs : refusedMs })
+    this.entries.set(key, { row, rates, activeMs: nowMs, refusedMs: count.refused > 0 ? nowMs : refusedMs })
   }
 }

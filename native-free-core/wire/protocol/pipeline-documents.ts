@@ -31,6 +31,8 @@ export interface RefusedWrites {
   /** Batches, since the writer's last hour without a refusal. */
   readonly count: number
   readonly error: string
+  /** False for an error after which clients repeat the write. */
+  readonly isFinal: boolean
   /** Empty if the caller may not read the topic, because it may quote a record. */
   readonly message: string
   readonly ageMs: number

@@ -6,7 +6,7 @@
  */
 import type { HttpAnswer, HttpRequest } from './transport.js'
 
-/** By path: '/', '/console.css' and '/console.js'. */
+/** By path: '/', '/console.css', '/console.js', and the scripts that it loads. */
 export type ConsoleFiles = ReadonlyMap<string, ConsoleFile>
 
 export interface ConsoleFile {
@@ -43,7 +43,7 @@ const headers = {
 }
 
 /** The page routes these paths itself. `console/frame/pages.ts` has the same list. */
-const pagePaths = /^\/(access|audit|topics|groups|schemas|queues|connections|cluster|settings)(\/|$)/
+const pagePaths = /^\/(access|audit|backups|topics|groups|pipeline|schemas|queues|connections|cluster|settings)(\/|$)/
 
 /** Returns undefined if the console has no such path. `origins` are those of the providers that people sign in at. */
 export function consoleAnswer(

@@ -3,10 +3,10 @@
  * Runs on: main. Touches: stdout.
  */
 import type { PlannedAccess, PlannedTopic, RestorePlan } from '#core/archive/archive-api.js'
-import { recordsText } from '#core/archive/record-counts.js'
+import { lifeText, plannedFacts, replacedText } from '#core/archive/plan-texts.js'
 import { bytesText, countText } from '#core/base/text/quantities.js'
 import type { Invocation } from '../environment.js'
-import { countOf, printFacts, printLine, printTable } from '../output.js'
+import { printFacts, printLine, printTable } from '../output.js'
 import { pointText, printSentences, timeText } from './archive-lines.js'
 
 export const accessText = 'users, ACLs, quotas and settings'
@@ -21,11 +21,6 @@ export function printPlan(invocation: Invocation, plan: RestorePlan): void {
   // Warnings come last, just above the question.
   const warnings = notes.slice(0, warningCount).map((note) => `warning: ${note}`)
   if (notes.length > 0) printSentences(invocation, [...notes.slice(warningCount), ...warnings, ''])
-}
-
-/** The broker plans again when the restore starts, and may have a newer point by then. */
-export function laterWarnings(shown: RestorePlan, { notes, warningCount = 0 }: RestorePlan): string[] {
-  return notes.slice(0, warningCount).flatMap((note) => (shown.notes.includes(note) ? [] : `warning: ${note}`))
 }
 
 export function pointsText({ point, topics }: RestorePlan): string {
@@ -54,18 +49,7 @@ function printTopics(plan: RestorePlan): void {
 }
 
 function printDetails(topic: PlannedTopic): void {
-  const { name, as, point, count, partitions, replicationFactor, sizeBytes, leap } = topic
-  const copies = `${replicationFactor} ${replicationFactor === 1 ? 'copy' : 'copies'}`
-  const facts: [string, string | undefined][] = [
-    ['topic', as === name ? name : `${name}, as ${as}`],
-    ['which', topic.life && lifeText(topic)],
-    ['from', point && pointText(point)],
-    ['size', [...(count ? [recordsText(count)] : []), countOf(partitions, 'partition'), copies].join(', ')],
-    ['download', bytesText(sizeBytes)],
-    ['offsets', leap > 0 ? `${countText(leap)} are skipped after the highest one so far` : undefined],
-    ['existing', topic.isReplacing ? replacedText(topic) : undefined],
-  ]
-  printFacts(facts.filter((fact): fact is [string, string] => fact[1] !== undefined))
+  printFacts(plannedFacts(topic, timeText))
   printLine('')
 }
 
@@ -73,7 +57,8 @@ function printRows(topics: readonly PlannedTopic[]): void {
   const isOnePoint = new Set(topics.map(({ point }) => point?.number)).size === 1
   const columns: Readonly<Record<string, (topic: PlannedTopic) => string | number>> = {
     TOPIC: ({ name }) => name,
-    WHICH: (topic) => (topic.life?.deletedMs === undefined && (topic.life?.count ?? 1) === 1 ? '' : lifeText(topic)),
+    WHICH: (topic) =>
+      topic.life?.deletedMs === undefined && (topic.life?.count ?? 1) === 1 ? '' : lifeText(topic, timeText),
     POINT: ({ point }) => (isOnePoint ? '' : point!.number),
     RECORDS: ({ count }) => (count ? `${count.isExact ? '' : 'up to '}${countText(count.records)}` : ''),
     'MORE IN': ({ fullerPoints = [] }) => (fullerPoints.length === 0 ? '' : `point ${fullerPoints.join(', ')}`),
@@ -89,20 +74,4 @@ function printRows(topics: readonly PlannedTopic[]): void {
     topics.map((topic) => used.map(([, cellOf]) => cellOf(topic))),
   )
   printLine('')
-}
-
-function lifeText({ life }: PlannedTopic): string {
-  const { number, count, deletedMs } = life!
-  const state = deletedMs === undefined ? 'the latest' : `gone since ${timeText(deletedMs)}`
-  return count > 1
-    ? `${state}, number ${number} of ${count} with this name`
-    : deletedMs === undefined
-      ? 'the only one with this name'
-      : state
-}
-
-function replacedText({ count, replaced }: PlannedTopic): string {
-  if (count === undefined) return 'is deleted'
-  if (replaced === undefined) return 'is deleted for good'
-  return `is deleted; a point keeps its ${replaced.records === 0 ? 'records' : recordsText(replaced)}`
 }

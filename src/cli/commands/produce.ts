@@ -14,7 +14,7 @@ import { ExitCode } from '../exit-code.js'
 import { notice, onInterrupt, printStderr } from '../output.js'
 import type { CsvOptions } from '../records/csv-rows.js'
 import { Deliveries, type DeliveryOptions } from '../records/deliveries.js'
-import type { ValueEncoder } from '../records/encode/value-encoder.js'
+import type { ValueEncoder } from '#src/client/schemas/encode/value-encoder.js'
 import type { InputFormat } from '../records/formats.js'
 import { showInputProgress } from '../records/input-progress.js'
 import { Pace } from '../records/pace.js'
@@ -252,7 +252,7 @@ async function encoderFor(
 ): Promise<ValueEncoder | undefined> {
   const validation = format === 'csv' && !isAsked ? await validationOf(client, topic) : 'none'
   if (!isAsked && validation === 'none') return undefined
-  const { loadEncoder } = await import('../records/encode/topic-schema.js')
+  const { loadEncoder } = await import('../records/topic-schema.js')
   return loadEncoder(invocation, client, { topic, isAsked, takesPlainJson: validation === 'value', message })
 }
 

@@ -2,8 +2,9 @@
  * `restore` and `topic undelete`.
  * Runs on: main. Touches: the client, stdout; asks on a terminal before anything is destroyed.
  */
-import type { PointChoice, RestorePlan, RestoreRequest } from '#core/archive/archive-api.js'
+import type { RestorePlan, RestoreRequest } from '#core/archive/archive-api.js'
 import { archiveStateText } from '#core/archive/archive-summary.js'
+import { laterWarnings, shownPointOf } from '#core/archive/plan-texts.js'
 import { recordsText, sumOf } from '#core/archive/record-counts.js'
 import { copyNameOf, restoreCommand } from '#core/archive/restore-request.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
@@ -11,7 +12,7 @@ import { spanText } from '#core/base/text/quantities.js'
 import { visibleInLine } from '#core/base/text/safe-text.js'
 import { type Approval, approve, namesText, pointText, printSentences, restoreText } from '../archive/archive-lines.js'
 import { type ArchiveSession, clock, unlessInterrupted, withArchive } from '../archive/archive-session.js'
-import { accessText, laterWarnings, pointsText, printPlan } from '../archive/plan-lines.js'
+import { accessText, pointsText, printPlan } from '../archive/plan-lines.js'
 import { canAsk } from '../confirm.js'
 import type { Invocation } from '../environment.js'
 import { countOf, notice, printOutcome } from '../output.js'
@@ -89,13 +90,6 @@ async function replacedLines(session: ArchiveSession, { topics }: RestorePlan): 
     const command = restoreCommand({ topics: [name], at: { number: point }, as: copyNameOf(name, `at-${point}`) })
     return `The replaced ${name} had ${recordsText(count)}. If you need them, run ${command}.`
   })
-}
-
-/** There may be a newer point by now than the one that was shown. Only a takeover should use it. */
-function shownPointOf({ at, takeOver }: RestoreRequest, { point, topics }: RestorePlan): PointChoice | undefined {
-  const isOnePoint = topics.every((topic) => (topic.point ?? point).number === point.number)
-  const isSettled = at === undefined ? takeOver === true || !isOnePoint : !('timeMs' in at)
-  return isSettled ? at : { number: point.number }
 }
 
 /** Scripts need --yes only to destroy something, or to restore nothing where there is something. */

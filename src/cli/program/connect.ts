@@ -40,7 +40,36 @@ export function addConnect(program: Command, environment: CliEnvironment): void 
     ['connect --port 8083 --allow-host db --allow-env DATABASE_URL'],
     ['connect --config connectors.yaml --delete shop'],
   ])
+  addStateCommands(connect, environment)
   addTableCommands(connect, environment)
+}
+
+/** They take --group from `connect`, and need neither the worker's file nor its port. */
+function addStateCommands(connect: Command, environment: CliEnvironment): void {
+  const commands = () => import('../commands/connect-state.js')
+  const list = connect.command('list').description('list the connectors of all groups, and what is wrong with them')
+  examples(list, environment, [['connect list']])
+  list.action(async (_options, command) => {
+    await (await commands()).listConnectors(invocationOf(command, environment), command.optsWithGlobals().group)
+  })
+  const descriptions = {
+    status: "show a connector's state, tables and gaps; exits with 1 if it has a problem",
+    pause: 'pause a connector; PostgreSQL keeps its log meanwhile',
+    resume: 'let a paused or stopped connector run',
+    restart: 'start a connector again, such as one that has failed',
+  }
+  for (const action of ['status', 'pause', 'resume', 'restart'] as const) {
+    const one = connect.command(action).description(descriptions[action])
+    examples(one, environment, [[`connect ${action} shop`]])
+    one
+      .argument('<CONNECTOR>', "its name; add its worker's --group, if that has one")
+      .action(async (name, _options, command) => {
+        const { showConnector, changeConnector } = await commands()
+        const [invocation, { group }] = [invocationOf(command, environment), command.optsWithGlobals()]
+        if (action === 'status') environment.end(await showConnector(invocation, { name, group }))
+        else await changeConnector(invocation, action, { name, group })
+      })
+  }
 }
 
 /** They take --config, --group, --allow-host and --allow-env from `connect`. */

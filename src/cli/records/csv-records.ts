@@ -8,7 +8,7 @@ import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { visibleInLine } from '#core/base/text/safe-text.js'
 import { countOf } from '../output.js'
 import { CsvRows, invalidRow, type Row } from './csv-rows.js'
-import { cellJson, type CellKinds, isRounded } from './encode/cell-json.js'
+import { cellJson, type CellKinds, isRounded } from '#src/client/schemas/encode/cell-json.js'
 import { notUtf8 } from './record-json.js'
 import type { Parsed, RecordParser, SourceOptions } from './record-source.js'
 

@@ -13,7 +13,7 @@ import { exactInteger } from '#core/base/text/json-integer.js'
 import { jsonText, visibleInLine } from '#core/base/text/safe-text.js'
 import type { WriteRecord } from './record-template.js'
 import type { ValueFormat } from './formats.js'
-import { type JsonField, JsonPart } from './json-part.js'
+import { JsonPart } from '#src/client/schemas/encode/json-part.js'
 import { bufferOf, embeddableJson, textOf } from './value-format.js'
 
 /** With `valueFormat` json, a JSON value is embedded unchanged. With base64, every value is encoded. */
@@ -70,7 +70,9 @@ export interface InputRecord {
   readonly timestampMs: number | undefined
 }
 
-type Fields = ReadonlyMap<string, JsonPart>
+type Part = JsonPart<Buffer>
+type Field = readonly [name: string, value: Part]
+type Fields = ReadonlyMap<string, Part>
 
 const recordFields = [
   'topic',
@@ -105,7 +107,7 @@ export function notUtf8(): StreamBusError {
   return invalid('the text is not UTF-8', remedy)
 }
 
-function recordFieldsOf(line: JsonPart): Fields {
+function recordFieldsOf(line: Part): Fields {
   const fields = line.fields()
   if (fields === undefined) {
     line.check()
@@ -117,8 +119,8 @@ function recordFieldsOf(line: JsonPart): Fields {
   throw invalid(`"${visibleInLine(unknown[0].slice(0, 60))}" is not a field of a record`, remedy)
 }
 
-function byName(fields: readonly JsonField[]): Fields {
-  const found = new Map<string, JsonPart>()
+function byName(fields: readonly Field[]): Fields {
+  const found = new Map<string, Part>()
   for (const [name, part] of fields) {
     if (found.has(name)) throw invalid(`"${visibleInLine(name.slice(0, 60))}" occurs twice`, 'Leave one of them out.')
     found.set(name, part)
@@ -157,7 +159,7 @@ function headersOf(fields: Fields): InputHeader[] {
   return named.map(([name, value]) => headerOf(name, value, encodings?.get(name)))
 }
 
-function encodingsOf(part: JsonPart | undefined, headers: readonly JsonField[]): Fields | undefined {
+function encodingsOf(part: Part | undefined, headers: readonly Field[]): Fields | undefined {
   if (part === undefined) return undefined
   const names = new Set(headers.map(([name]) => name))
   const encodings = part.fields()
@@ -165,7 +167,7 @@ function encodingsOf(part: JsonPart | undefined, headers: readonly JsonField[]):
   throw invalid(`headerEncodings is ${part.shown}; expected an object with names from the object headers`)
 }
 
-function listedHeader(header: JsonPart): InputHeader {
+function listedHeader(header: Part): InputHeader {
   const fields = byName(header.fields() ?? [])
   const name = fields.get('name')?.string
   const value = fields.get('value')
@@ -173,13 +175,13 @@ function listedHeader(header: JsonPart): InputHeader {
   throw invalid(`a header is ${header.shown}; expected {"name":"n","value":"v"}`)
 }
 
-function headerOf(name: string, value: JsonPart, encoding: JsonPart | undefined): InputHeader {
+function headerOf(name: string, value: Part, encoding: Part | undefined): InputHeader {
   const field = `header ${visibleInLine(wellFormed(name, 'the name of a header'))}`
   return { name, value: bytesOf(value, field, encoding, `${field} has the encoding`) }
 }
 
 /** The bytes that a string stands for. `encodingIs` begins the message about a wrong encoding. */
-function bytesOf(part: JsonPart, field: string, encoding: JsonPart | undefined, encodingIs: string): Buffer | null {
+function bytesOf(part: Part, field: string, encoding: Part | undefined, encodingIs: string): Buffer | null {
   if (part.isNull) return null
   if (!part.isString) throw invalid(`${field} is ${part.shown}; expected a string or null`)
   const name = encoding === undefined ? 'text' : encoding.string

@@ -147,10 +147,16 @@ export class FlowStream<Value, Key = string> {
   delay(name: string, delay: Duration | ((value: Value) => Duration)): FlowStream<Value, Key> {
     const topic = this.graph.topicOf(name)
     if (typeof delay === 'function') {
-      return this.followedBy({ kind: 'delay' }, delayStep(topic, (value) => durationMs('the delay', synchronous(delay(value)))))
+      return this.followedBy(
+        { kind: 'delay' },
+        delayStep(topic, (value) => durationMs('the delay', synchronous(delay(value)))),
+      )
     }
     const delayMs = durationMs('the delay', delay)
-    return this.followedBy({ kind: 'delay' }, delayStep(topic, () => delayMs))
+    return this.followedBy(
+      { kind: 'delay' },
+      delayStep(topic, () => delayMs),
+    )
   }
 
   /** Divides the records of each key into windows of a fixed size. */
@@ -171,7 +177,10 @@ export class FlowStream<Value, Key = string> {
     const plan = { gapMs: durationMs('gap', options?.gap, 1), lateness: latenessOf(this.graph, options) }
     const aggregate: FlowSessions<Value>['aggregate'] = (name, initial, add, merge) => {
       checkFunction('merge of aggregate()', merge)
-      return this.followedBy({ kind: 'sessions' }, sessionStep(name, this.graph.topicOf(name), { ...plan, merge }, foldOf(initial, add)))
+      return this.followedBy(
+        { kind: 'sessions' },
+        sessionStep(name, this.graph.topicOf(name), { ...plan, merge }, foldOf(initial, add)),
+      )
     }
     return { aggregate, count: (name) => aggregate(name, 0, increment, (earlier, later) => earlier + later) }
   }
@@ -227,7 +236,10 @@ export class FlowStream<Value, Key = string> {
   private withTable<Next>(table: FlowTable<unknown>, join: Join): FlowStream<Next> {
     if (table?.topic === undefined) throw usage('join() needs a table', 'Use app.table(), or else joinStream().')
     checkFunction('join()', join.combine)
-    return new FlowStream(this.graph, this.graph.add({ kind: 'join' }, tableJoinStep(table.topic, join), [this.node], [table.node]))
+    return new FlowStream(
+      this.graph,
+      this.graph.add({ kind: 'join' }, tableJoinStep(table.topic, join), [this.node], [table.node]),
+    )
   }
 
   private withStream<Late, Next>(

@@ -97,7 +97,13 @@ export class Graph {
       throw usage(`the flow reads ${source.name} twice`, 'Keep the stream in a variable: several steps can follow it.')
     }
     const step: Step = { start: (_, emit) => [emit] }
-    const node = this.push({ kind: sourceMethods[source.kind], step, parents: [], source, lagsMs: new Map([[source.name, 0]]) })
+    const node = this.push({
+      kind: sourceMethods[source.kind],
+      step,
+      parents: [],
+      source,
+      lagsMs: new Map([[source.name, 0]]),
+    })
     this.sources.set(source.name, source)
     return node
   }

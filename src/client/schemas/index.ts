@@ -9,7 +9,7 @@ import { exactFormat } from '../json/json-format.js'
 import { avroCodec } from './avro-codec.js'
 import { jsonCodec } from './json-codec.js'
 import { protobufCodec } from './protobuf-codec.js'
-import type { Locate } from './registry-http.js'
+import { type Locate, registryOfClient } from './registry-http.js'
 import type { AvroOptions, ProtobufOptions, RegistryOptions, SchemaOptions } from './schema-types.js'
 import { usage } from './subjects.js'
 
@@ -44,7 +44,7 @@ const optionNames = { subject: 1, register: 1, schema: 1 }
  * const orders = client.topic('orders', { value })
  */
 export function schemaRegistry(source: Client | RegistryOptions): SchemaRegistry {
-  const locate = typeof source === 'object' && 'connection' in source ? ofClient(source) : atUrl(source)
+  const locate = typeof source === 'object' && 'connection' in source ? registryOfClient(source) : atUrl(source)
   return {
     async avro(options = {}) {
       checkOptions('avro()', options, { ...optionNames, references: 1, bytesHaveLength: 1 }, true)
@@ -58,15 +58,6 @@ export function schemaRegistry(source: Client | RegistryOptions): SchemaRegistry
       checkOptions('protobuf()', options, optionNames, true)
       return await protobufCodec(locate, options)
     },
-  }
-}
-
-function ofClient({ connection }: Client): Locate {
-  return async () => {
-    if (connection.state === 'closed')
-      throw usage("the registry's client is closed", 'Make the codec from an open client.')
-    const url = `${new URL(connection.address.url).origin.replace('ws', 'http')}/v1/registry`
-    return { url, ...(await connection.credentials()) }
   }
 }
 

@@ -4,6 +4,7 @@
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { backoffMs } from '#core/client/backoff.js'
+import type { Client } from '../client.js'
 import type { TlsOptions } from '../platform/platform.js'
 import type { RegistryOptions } from './schema-types.js'
 
@@ -22,6 +23,17 @@ type Answer = readonly [status: number, text: string]
 
 const backoff = { firstMs: 50, maxMs: 2000 }
 const attemptMs = 10_000
+
+export function registryOfClient({ connection }: Client): Locate {
+  return async () => {
+    if (connection.state === 'closed')
+      throw new StreamBusError('USAGE', "the registry's client is closed", {
+        remedy: 'Make the codec from an open client.',
+      })
+    const url = `${new URL(connection.address.url).origin.replace('ws', 'http')}/v1/registry`
+    return { url, ...(await connection.credentials()) }
+  }
+}
 
 /** Posts `body`, if there is one. Resolves with undefined for what the registry doesn't have. */
 export async function ask<Result>(locate: Locate, path: string, body?: object): Promise<Result | undefined> {
@@ -82,10 +94,23 @@ async function send(url: string, options: RegistryOptions, body: object | undefi
   }
 }
 
+/** The part of Node.js that `sendWithCertificates` uses. Pages are compiled without its types. */
+interface NodeModules {
+  getBuiltinModule(name: 'node:stream/consumers'): { text(stream: unknown): Promise<string> }
+  getBuiltinModule(name: 'node:https'): {
+    request(
+      url: string,
+      options: object,
+      onResponse: (response: { statusCode?: number }) => void,
+    ): { on(event: 'error', listener: (error: Error) => void): { end(body: string | null): void } }
+  }
+}
+
 /** `fetch` takes no certificates. An import of the module would break the bundles of pages. */
 function sendWithCertificates(url: string, { body, ...request }: HttpRequest, tls: TlsOptions): Promise<Answer> {
-  const https = globalThis.process.getBuiltinModule('node:https')
-  const { text } = globalThis.process.getBuiltinModule('node:stream/consumers')
+  const node: NodeModules = Reflect.get(globalThis, 'process')
+  const https = node.getBuiltinModule('node:https')
+  const { text } = node.getBuiltinModule('node:stream/consumers')
   const given = Object.entries({ ...tls, servername: tls.serverName }).filter(([, value]) => value !== undefined)
   return new Promise((resolve, reject) => {
     const sent = https.request(url, { ...Object.fromEntries(given), ...request }, (response) => {

@@ -4,9 +4,10 @@
  */
 import { setTimeout as delay } from 'node:timers/promises'
 import { backoffMs } from '#core/client/backoff.js'
+import { statusIntervalMs } from '#core/frontend/pipeline/connector-summary.js'
 import { type Allowed, checkConfig, plainSecretsOf } from './check-config.js'
 import { type ConnectorClass, type Gap, gapText, isTransient, reasonOf, type Task } from './connector.js'
-import { type Status, statusIntervalMs, type Store, type StoredConnector } from './store.js'
+import { type Status, type Store, type StoredConnector } from './store.js'
 
 export interface WorkerContext {
   readonly id: string

@@ -4,9 +4,10 @@
  */
 import { randomUUID } from 'node:crypto'
 import { setTimeout as delay } from 'node:timers/promises'
+import { statusIntervalMs } from '#core/frontend/pipeline/connector-summary.js'
 import { partitionForKey } from '#core/storage/log/murmur2.js'
 import { type Client, json, type ProducerRecord, StreamBusError, type TypedTopic } from '#src/client/index.js'
-import { failure, type Gap, isObject, type Repair } from './connector.js'
+import { failure, type Gap, isObject, type Repair, repairCommand } from './connector.js'
 import type { Config } from './settings.js'
 
 export type TargetState = 'RUNNING' | 'PAUSED' | 'STOPPED'
@@ -38,8 +39,6 @@ export interface Status {
   readonly progress?: string | undefined
 }
 
-/** An owner repeats each status this often. After three intervals, it counts as gone. */
-export const statusIntervalMs = 10_000
 const partitions = 16
 const maxConnectors = 256
 
@@ -83,8 +82,13 @@ export class Store {
     this.state = versioned(client, `_connector_state${suffix}`)
   }
 
+  /** Unlike `open`, it creates no topics. */
+  static existing(client: Client, group?: string): Store {
+    return new Store(client, group === undefined ? '' : `-${group}`)
+  }
+
   static async open(client: Client, group?: string): Promise<Store> {
-    const store = new Store(client, group === undefined ? '' : `-${group}`)
+    const store = Store.existing(client, group)
     const configs = { 'cleanup.policy': 'compact', 'key.index': 'latest' } as const
     for (const { name } of [store.connectors, store.state]) {
       await client.admin().createTopic({ name, partitions, configs, ifNotExists: true })
@@ -153,7 +157,7 @@ export class Store {
     if (stored?.target !== 'RUNNING')
       throw failure(
         `connector ${name} is ${stored?.target.toLowerCase() ?? 'deleted'}`,
-        `Resume it: curl -X PUT http://WORKER:PORT/connectors/${name}/resume`,
+        `Resume it: ${repairCommand({ store: this, name }, 'resume')}`,
       )
     if (status === undefined) throw failure(`connector ${name} has no worker`, 'Start one with streambus connect.')
     if (status.isWaiting)

@@ -104,7 +104,10 @@ const routes: readonly Row[] = [
   ['describe group', 'describeGroup listGroupOffsets'],
   [`read group + describe group + ${named('read')}`, 'setGroupOffsets', { body: { topic: name, to: 'earliest' } }],
   ['delete group', 'deleteGroup', { group: gone }],
-  ['list topic', 'pingRegistry listSubjects listSchemas listSchemaTypes listContexts getRegistryConfig'],
+  [
+    'list topic',
+    'pingRegistry listSubjects summarizeSubjects listSchemas listSchemaTypes listContexts getRegistryConfig',
+  ],
   ['list topic', 'getRegistryMode getSchema getSchemaByGuid getSchemaText listSchemaSubjects listSchemaUses'],
   ['describe topic', 'findSchema checkSchema compareSchema listSchemaVersions getSchemaVersion', { body: {} }],
   ['describe topic', 'getSchemaVersionText getSchemaDifference listSchemaReferrers getSubjectConfig getSubjectMode'],

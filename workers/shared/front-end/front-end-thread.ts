@@ -273,7 +273,13 @@ export abstract class FrontEndThread<
     const { reads, writes, refusedWrites } = this.metrics
     this.oidc.tick()
     this.review()
-    this.main.send({ kind: 'alive', usage: this.meters.take(), reads: reads.take(), writes: writes.take(), refusedWrites })
+    this.main.send({
+      kind: 'alive',
+      usage: this.meters.take(),
+      reads: reads.take(),
+      writes: writes.take(),
+      refusedWrites,
+    })
     refusedWrites.clear()
     this.traffic.tick(eventLoop.nowMs())
   }

@@ -26,6 +26,7 @@ const fields = {
   verbose: flag("give `messages` to Confluent's Java client too."),
   format: { type: 'string', description: "`serialized`: a Protobuf schema's descriptor in base64." },
   subjectPrefix: { type: 'string', description: 'Only subjects that begin with this.' },
+  search: { type: 'string', description: 'Only subjects that contain this, in upper or lower case.' },
   from: { type: 'string', description: 'The version to compare with. The default is the one before.' },
   offset: { type: 'integer', minimum: 0, description: 'How many to skip.' },
   limit: { type: 'integer', description: 'How many to return at most.' },

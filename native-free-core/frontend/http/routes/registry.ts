@@ -27,6 +27,13 @@ const rows: readonly RouteRow[] = [
     answer: listSubjects,
   },
   {
+    name: 'summarizeSubjects',
+    request: 'GET /summaries',
+    summary: 'List subjects with their formats, versions and levels, 100 at a time (only in StreamBus)',
+    query: ['subjectPrefix', 'search', 'offset'],
+    answer: summarizeSubjects,
+  },
+  {
     name: 'registerSchema',
     request: `POST ${versions}`,
     summary: 'Register a schema',
@@ -165,6 +172,20 @@ async function listSubjects(request: RegistryCall): Promise<string[]> {
   return request.page(
     request.flag('deletedOnly') ? all.filter((one) => !request.state.allVersions(one).some(isLive)) : all,
   )
+}
+
+async function summarizeSubjects(request: RegistryCall): Promise<object> {
+  const { search = '', offset = 0 } = request.call.query
+  const part = String(search).toLowerCase()
+  const found = (await request.subjects())
+    .map((all) => all.at(-1)!)
+    .filter(({ subject }) => subject.toLowerCase().includes(part))
+  const items = found.slice(Number(offset), Number(offset) + 100).map((row) => {
+    const { subject, version, id } = row
+    const { compatibilityLevel } = request.state.settingsOf(subject)
+    return { subject, version, id, schemaType: request.schemaOf(row).type, compatibilityLevel }
+  })
+  return { total: found.length, items }
 }
 
 async function listVersions(request: RegistryCall): Promise<number[]> {

@@ -24,7 +24,13 @@ export async function withStatusReports(
 ): Promise<void> {
   const instance = crypto.randomUUID()
   const send = async (state: FlowReport['state'], reason: string, waitMs: number): Promise<void> => {
-    const report = { ...shapeOf(graph), instance, state, reason: reason.slice(0, maxReasonLength), counts: reporter.counts }
+    const report = {
+      ...shapeOf(graph),
+      instance,
+      state,
+      reason: reason.slice(0, maxReasonLength),
+      counts: reporter.counts,
+    }
     const whole = JSON.stringify(report satisfies FlowReport)
     const isTooLong = whole.length + graph.name.length > fixedLimits.flowReportCharacters
     const json = isTooLong ? JSON.stringify({ ...report, steps: [] }) : whole

@@ -1,6 +1,6 @@
 /**
  * Reads the text of a JSON number without going through a double.
- * Runs on: main. Touches: nothing.
+ * Runs on: main thread of clients, browsers. Touches: nothing.
  */
 const maxDigits = 1000
 

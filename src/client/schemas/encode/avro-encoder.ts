@@ -1,15 +1,16 @@
 /**
  * Encodes JSON in Avro. It takes what `consume --decode` prints, and the wrappers of Avro's own JSON for unions.
- * Runs on: main. Touches: nothing.
+ * Runs on: main thread of clients, browsers. Touches: nothing.
  */
 import { schemaLimits } from '#core/base/config/schema-limits.js'
 import { defaultOf, scaleOf } from '#core/wire/schemas/avro-resolution.js'
 import { AvroType, parseAvro, shortNameOf } from '#core/wire/schemas/avro-schema.js'
 import { AvroWriter } from '#core/wire/schemas/avro-writer.js'
+import { joinBytes } from '#core/wire/protocol/tunnel-frame.js'
 import { prefixOf } from '#core/wire/schemas/framing.js'
 import { SchemaProblem, shownValue } from '#core/wire/schemas/schema-problem.js'
-import type { JsonField, JsonPart } from '../json-part.js'
-import { wholeJson } from '../json-part.js'
+import type { JsonField, JsonPart } from './json-part.js'
+import { wholeJson } from './json-part.js'
 import { scalarOf } from './avro-scalars.js'
 import type { CellKind } from './cell-json.js'
 import type { SchemaSource, ValueEncoder } from './value-encoder.js'
@@ -25,7 +26,7 @@ export function avroEncoder({ id, text, imports }: SchemaSource): ValueEncoder {
   )
   const prefix = prefixOf(id)
   return {
-    encode: (json) => Buffer.concat([prefix, encode(root, wholeJson(json), 0)]),
+    encode: (json) => joinBytes([prefix, encode(root, wholeJson(json), 0)]),
     kindsOf: (column) =>
       new Set(
         branchesOf(root)
@@ -62,7 +63,7 @@ function encode(type: AvroType, part: JsonPart, depth: number): Uint8Array {
     ...(typeof key === 'string' ? [writer.write(stringType, key)] : []),
     within(key, () => encode(members[0]!, one, depth + 1)),
   ])
-  return Buffer.concat(entries.length === 0 ? [long(0)] : [long(entries.length), ...items, long(0)])
+  return joinBytes(entries.length === 0 ? [long(0)] : [long(entries.length), ...items, long(0)])
 }
 
 function within(step: string | number, act: () => Uint8Array): Uint8Array {
@@ -80,7 +81,7 @@ function encodeRecord({ fields, name }: AvroType, entries: readonly JsonField[],
     if (!fields.some((field) => field.name === key)) throw new SchemaProblem(`${name} has no field ${shownValue(key)}`)
     given.set(key, part)
   }
-  return Buffer.concat(
+  return joinBytes(
     fields.map((field) =>
       within(field.name, () => {
         const part = given.get(field.name)
@@ -98,7 +99,7 @@ function rankOf({ kind }: AvroType, part: JsonPart): number {
 
 function encodeUnion({ members }: AvroType, part: JsonPart, depth: number): Uint8Array {
   const inBranch = (branch: AvroType, value: JsonPart): Uint8Array =>
-    Buffer.concat([long(members.indexOf(branch)), encode(branch, value, depth + 1)])
+    joinBytes([long(members.indexOf(branch)), encode(branch, value, depth + 1)])
   const fitting: { branch: AvroType; bytes: Uint8Array }[] = []
   let problem: SchemaProblem | undefined
   for (const branch of [...members].sort((one, other) => rankOf(one, part) - rankOf(other, part))) {

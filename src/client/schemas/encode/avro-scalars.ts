@@ -1,11 +1,12 @@
 /**
  * Converts a JSON value to what AvroWriter takes for a type without members.
- * Runs on: main. Touches: nothing.
+ * Runs on: main thread of clients, browsers. Touches: nothing.
  */
+import { decodeBase64, encodeBase64 } from '#core/base/bytes/base64.js'
 import { scaleOf } from '#core/wire/schemas/avro-resolution.js'
 import type { AvroType } from '#core/wire/schemas/avro-schema.js'
 import { SchemaProblem } from '#core/wire/schemas/schema-problem.js'
-import type { JsonPart } from '../json-part.js'
+import type { JsonPart } from './json-part.js'
 import { isNumberText, losesDigits, scaledInteger } from './exact-numbers.js'
 
 const timeScales = new Map([
@@ -44,8 +45,8 @@ export function scalarOf(type: AvroType, part: JsonPart): unknown {
     if (bytes === undefined) throw mismatch(`a decimal of ${precision} digits, with ${scale} after the point`)
     return bytes
   }
-  const bytes = Buffer.from(text, 'base64')
-  if (!part.isString || bytes.toString('base64') !== text) throw mismatch('bytes in base64')
+  const bytes = decodeBase64(text)
+  if (!part.isString || bytes === undefined || encodeBase64(bytes) !== text) throw mismatch('bytes in base64')
   return bytes
 }
 
@@ -70,6 +71,5 @@ function decimalBytes({ kind, sizeBytes, json }: AvroType, unscaled: bigint | un
   let length = kind === 'fixed' ? sizeBytes : 1
   while (BigInt.asIntN(8 * length, unscaled) !== unscaled) length++
   if (kind === 'fixed' && length > sizeBytes) return undefined
-  const hex = BigInt.asUintN(8 * length, unscaled).toString(16)
-  return Buffer.from(hex.padStart(2 * length, '0'), 'hex')
+  return Uint8Array.from({ length }, (_, at) => Number((unscaled >> BigInt(8 * (length - 1 - at))) & 255n))
 }

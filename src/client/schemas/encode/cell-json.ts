@@ -1,8 +1,9 @@
 /**
  * Writes a cell of CSV as the JSON type that its column has in a schema. Digits are copied, never converted.
- * Runs on: main. Touches: nothing.
+ * Runs on: main thread of clients, browsers. Touches: nothing.
  */
-import { JsonPart } from '../json-part.js'
+import { encodeUtf8 } from '#core/base/bytes/utf8.js'
+import { JsonPart } from './json-part.js'
 
 /** `text` takes any string. `symbol` takes only some, such as those of an enum. `nested` is an object or an array. */
 export type CellKind = 'text' | 'symbol' | 'integer' | 'number' | 'boolean' | 'null' | 'nested'
@@ -42,7 +43,8 @@ export function isRounded(cell: string, kinds: CellKinds): boolean {
 
 function isJson(text: string): boolean {
   try {
-    new JsonPart(Buffer.from(text, 'latin1'), 0, text.length).check()
+    const bytes = encodeUtf8(text)
+    new JsonPart(bytes, 0, bytes.length).check()
     return true
   } catch {
     return false

@@ -1,6 +1,6 @@
 /**
  * Encodes JSON in Protobuf, by Protobuf's own mapping to JSON.
- * Runs on: main. Touches: nothing.
+ * Runs on: main thread of clients, browsers. Touches: nothing.
  */
 import {
   create,
@@ -16,9 +16,11 @@ import {
 } from '@bufbuild/protobuf'
 import { nestedTypes } from '@bufbuild/protobuf/reflect'
 import * as wkt from '@bufbuild/protobuf/wkt'
+import { decodeBase64 } from '#core/base/bytes/base64.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { joinBytes } from '#core/wire/protocol/tunnel-frame.js'
 import { prefixOf } from '#core/wire/schemas/framing.js'
-import { wholeJson } from '../json-part.js'
+import { wholeJson } from './json-part.js'
 import type { CellKind } from './cell-json.js'
 import { losesDigits, scaledInteger } from './exact-numbers.js'
 import type { SchemaSource, ValueEncoder } from './value-encoder.js'
@@ -47,7 +49,7 @@ export function protobufEncoder(source: SchemaSource, messageName: string | unde
       const stored = inexact.length === 0 ? '' : toJsonString(type, message, { registry })
       const lost = inexact.find((digits) => !stored.includes(`"${digits}"`))
       if (lost !== undefined) throw new Error(`${lost.slice(0, 100)} has more digits than its field can hold`)
-      return Buffer.concat([prefix, toBinary(type, message)])
+      return joinBytes([prefix, toBinary(type, message)])
     },
     kindsOf: (column) =>
       new Set(type.fields.filter(({ name, jsonName }) => column === name || column === jsonName).flatMap(kindsOf)),
@@ -55,7 +57,7 @@ export function protobufEncoder(source: SchemaSource, messageName: string | unde
 }
 
 function descriptorOf(base64: string): wkt.FileDescriptorProto {
-  return fromBinary(wkt.FileDescriptorProtoSchema, Buffer.from(base64, 'base64'))
+  return fromBinary(wkt.FileDescriptorProtoSchema, decodeBase64(base64)!)
 }
 
 function importOf({ imports }: SchemaSource, name: string): wkt.FileDescriptorProto | DescFile {

@@ -1,6 +1,6 @@
 /**
  * Finds the types that a JSON Schema allows for a top-level property.
- * Runs on: main. Touches: nothing.
+ * Runs on: main thread of clients, browsers. Touches: nothing.
  */
 import { isObject, type JsonObject } from '#core/wire/schemas/schema-json.js'
 import type { CellKind, CellKinds } from './cell-json.js'

@@ -1,12 +1,12 @@
 /**
- * What `produce` needs of a schema, whatever its format.
- * Runs on: main. Touches: nothing.
+ * What `produce` and the console need of a schema, whatever its format.
+ * Runs on: main thread of clients, browsers. Touches: nothing.
  */
 import type { CellKinds } from './cell-json.js'
 
 export interface ValueEncoder {
   /** Returns the value in Confluent's wire format. Throws if the JSON doesn't fit. */
-  encode(json: Buffer): Uint8Array
+  encode(json: Uint8Array): Uint8Array
   /** What a top-level field takes. */
   kindsOf(column: string): CellKinds
 }
