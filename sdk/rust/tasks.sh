@@ -24,10 +24,10 @@ claim_target() {
   mkdir -p "$cache"
   exec 9>"$cache/rust.lock"
   if command -v flock >/dev/null; then flock 9; fi
-  find Cargo.* README.md codegen driver src tests -type f -exec cksum {} + | sort >"$scratch/sources"
+  find Cargo.* README.md codegen driver examples src tests -type f -exec cksum {} + | sort >"$scratch/sources"
   if ! cmp -s "$scratch/sources" "$CARGO_TARGET_DIR/streambus.sources"; then
     cargo clean "${flags[@]}" --package streambus --package streambus-driver
-    cargo clean --quiet --locked --package streambus-codegen
+    cargo clean --quiet --locked --package streambus-codegen --package streambus-schemas --package streambus
     [[ ! -d $CARGO_TARGET_DIR ]] || cp "$scratch/sources" "$CARGO_TARGET_DIR/streambus.sources"
   fi
 }
@@ -47,7 +47,7 @@ check() {
   generate "$scratch/generated"
   diff -r src/generated "$scratch/generated" || fail 'the generated code is stale; run tasks.sh generate'
   cargo fmt --all --check
-  if grep -rnE '.{121}' --exclude-dir=generated codegen driver src tests; then fail 'these lines are too long'; fi
+  if grep -rnE '.{121}' --exclude-dir=generated codegen driver examples src tests; then fail 'these lines are too long'; fi
   cargo_codegen clippy -D warnings
   # The driver turns the feature `opentelemetry` on. The second line checks the crate without it.
   cargo clippy "${flags[@]}" --all-targets -- -D warnings
@@ -93,7 +93,7 @@ readme() {
   export STREAMBUS=$root/streambus GIT_AUTHOR_DATE=$date GIT_COMMITTER_DATE=$date
   rm -rf "$root"
   mkdir -p "$STREAMBUS/sdk/rust"
-  cp -R Cargo.* LICENSE README.md tasks.sh codegen driver src tests "$STREAMBUS/sdk/rust"
+  cp -R Cargo.* LICENSE README.md tasks.sh codegen driver examples src tests "$STREAMBUS/sdk/rust"
   git -C "$STREAMBUS" init -q -b main
   git -C "$STREAMBUS" add .
   git -C "$STREAMBUS" -c user.name=test -c user.email=test@streambus.example commit -qm 'Add the SDK'
@@ -109,14 +109,22 @@ readme() {
   rm -rf "$root"
 }
 
+# Its dependencies have other features than the driver's, so they compile again. That is fastest without optimizing.
+schemas() {
+  [[ -n ${STREAMBUS_TEST_REGISTRY:-} ]] || fail "set STREAMBUS_TEST_REGISTRY to the URL of the broker's registry"
+  CARGO_PROFILE_DEV_DEBUG=0 cargo run --quiet --locked --package streambus-schemas
+}
+
 case ${1:-} in
-  test | readme) [[ -n ${STREAMBUS_TEST_SERVER:-} ]] || fail "set STREAMBUS_TEST_SERVER to a broker's gRPC address" ;;
+  test | readme | schemas)
+    [[ -n ${STREAMBUS_TEST_SERVER:-} ]] || fail "set STREAMBUS_TEST_SERVER to a broker's gRPC address"
+    ;;
 esac
 
 case ${1:-} in
   generate) claim_target; generate src/generated ;;
-  check | readme | build) claim_target; "$1" ;;
+  check | readme | schemas | build) claim_target; "$1" ;;
   test) claim_target; cargo test "${flags[@]}" --lib --test api -- "${@:2}" ;;
   package) package "${2:?name the folder for the package}" ;;
-  *) fail "the task is '${1:-}'; use generate, check, test, package FOLDER, readme, build or driver" ;;
+  *) fail "the task is '${1:-}'; use generate, check, test, package FOLDER, readme, schemas, build or driver" ;;
 esac

@@ -9,14 +9,14 @@ use futures_util::Stream;
 use prost::Message;
 use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
-use tonic::codec::{Codec, DecodeBuf, Decoder, EncodeBuf, Encoder};
+use tonic::codec::{Codec, CompressionEncoding, DecodeBuf, Decoder, EncodeBuf, Encoder};
 use tonic::metadata::MetadataMap;
 use tonic::transport::Channel;
 use tonic::{Request, Status, Streaming};
 
 use crate::error::root_cause;
 use crate::proto::Method;
-use crate::{Error, Result};
+use crate::{Compression, Error, Result};
 
 const MAX_MESSAGE_BYTES: usize = 17 << 20;
 
@@ -51,8 +51,12 @@ impl<M: Method> Body<M> {
         (requests, Self(Outgoing(receiver), PhantomData))
     }
 
-    pub async fn send(self, channel: Channel, metadata: MetadataMap) -> Result<Responses<M>> {
+    pub async fn send(self, channel: Channel, metadata: MetadataMap, compression: Compression) -> Result<Responses<M>> {
         let mut grpc = tonic::client::Grpc::new(channel).max_decoding_message_size(MAX_MESSAGE_BYTES);
+        grpc = grpc.accept_compressed(CompressionEncoding::Gzip);
+        if compression == Compression::Gzip {
+            grpc = grpc.send_compressed(CompressionEncoding::Gzip);
+        }
         grpc.ready().await.map_err(|error| Error::broken(root_cause(&error)))?;
         let request = Request::from_parts(metadata, Default::default(), self.0);
         let response = grpc.streaming(request, http::uri::PathAndQuery::from_static(M::PATH), BytesCodec).await;

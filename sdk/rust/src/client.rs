@@ -34,7 +34,9 @@ impl Client {
         Self { producer: Arc::new(Producer::new(connection.clone(), None)), connection }
     }
 
-    /// Stores a record once, and returns its place. It retries for two minutes. Concurrent calls share requests.
+    /// Stores a record once, and returns its place. Concurrent calls share requests.
+    ///
+    /// It retries for two minutes, or for the client's [`send_timeout`](ClientBuilder::send_timeout).
     ///
     /// # Cancel safety
     ///

@@ -1,50 +1,93 @@
-//! The connection to one broker at a time, and the rules for retries.
+//! The connection to one broker at a time: which one it is, and when the client moves to another.
 
 use std::fmt;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use tokio::time::{sleep, timeout};
+use tokio::task::JoinHandle;
+use tokio::time::{Instant, timeout, timeout_at};
 use tokio_util::sync::CancellationToken;
 use tonic::metadata::{AsciiMetadataValue, MetadataMap};
 use tonic::transport::{Channel, Endpoint};
 
+use crate::address::{self, Transport};
+use crate::brokers::{Brokers, MAX_LEARNED};
 use crate::call::{Body, Responses};
 use crate::proto::{self, Method};
+use crate::retry::Retry;
 use crate::token::Token;
 use crate::trace::Tracer;
-use crate::{Code, Error, ErrorKind, Result, lock};
+use crate::{Code, Compression, Error, ErrorKind, Result, health, lock};
 
 pub const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 pub const CALL_TIMEOUT: Duration = Duration::from_secs(30);
 pub const WRITE_TIMEOUT: Duration = Duration::from_secs(120);
-const MIN_PAUSE: Duration = Duration::from_millis(50);
-const MAX_PAUSE: Duration = Duration::from_secs(1);
+/// How long `connect` waits for the other brokers' addresses. The look-up then goes on in the background.
+const DISCOVERY_WAIT: Duration = Duration::from_secs(1);
+
+pub struct Options {
+    pub token: Token,
+    /// For every call.
+    pub metadata: MetadataMap,
+    pub transport: Transport,
+    pub connect_timeout: Option<Duration>,
+    pub send_timeout: Option<Duration>,
+    pub compression: Compression,
+    pub discovery: bool,
+}
 
 pub struct Connection {
-    endpoints: Vec<Endpoint>,
-    token: Token,
+    pub options: Options,
+    /// Lock it after `route`.
+    brokers: Mutex<Brokers>,
     /// `None` once the client is closed.
     route: Mutex<Option<Route>>,
+    /// The latest error that was retried, until any call succeeds.
+    outage: Mutex<Option<Error>>,
     /// Stops the readers, while the producer still waits for its answers.
     pub closing: CancellationToken,
     pub tracer: Tracer,
 }
 
 #[derive(Clone)]
-struct Route {
+pub struct Route {
+    channel: Channel,
+    pub terms: Terms,
+}
+
+/// What a call has used. It outlives the call, and so has no channel that it would keep open.
+#[derive(Clone, Default)]
+pub struct Terms {
     /// Counts the moves to a next address, so that calls which fail together move only once.
     moves: usize,
-    channel: Channel,
+    pub address: Arc<str>,
     authorization: Option<AsciiMetadataValue>,
+    pub compression: Compression,
 }
 
 impl Connection {
-    pub async fn open(endpoints: Vec<Endpoint>, token: Token) -> Result<Arc<Self>> {
-        let authorization = token.authorization().await?;
-        let (moves, channel) = first_serving(&endpoints).await?;
-        let route = Mutex::new(Some(Route { moves, channel, authorization }));
-        Ok(Arc::new(Self { endpoints, token, route, closing: CancellationToken::new(), tracer: Tracer::global() }))
+    pub async fn open(endpoints: Vec<Endpoint>, options: Options) -> Result<Arc<Self>> {
+        let deadline = options.connect_timeout.map(|limit| Instant::now() + limit);
+        let authorization = match options.connect_timeout {
+            Some(limit) => timeout(limit, options.token.authorization()).await.map_err(|_| slow_token(limit))??,
+            None => options.token.authorization().await?,
+        };
+        let (index, channel) = health::first_serving(&endpoints, &options.metadata, deadline).await?;
+        let address = address::of(&endpoints[index]).into();
+        let terms = Terms { moves: 0, address, authorization, compression: options.compression };
+        let connection = Arc::new(Self {
+            options,
+            brokers: Mutex::new(Brokers::new(endpoints, index)),
+            route: Mutex::new(Some(Route { channel, terms })),
+            outage: Mutex::default(),
+            closing: CancellationToken::new(),
+            tracer: Tracer::global(),
+        });
+        if let Some(lookup) = connection.discover() {
+            let latest = Instant::now() + DISCOVERY_WAIT;
+            let _ = timeout_at(deadline.unwrap_or(latest).min(latest), lookup).await;
+        }
+        Ok(connection)
     }
 
     pub fn close(&self) {
@@ -52,7 +95,7 @@ impl Connection {
     }
 
     pub fn retry(self: &Arc<Self>) -> Retry {
-        Retry { connection: self.clone(), pause: MIN_PAUSE, moves: 0, authorization: None, last_error: None }
+        Retry::new(self.clone())
     }
 
     /// Makes a call that is harmless to repeat.
@@ -64,126 +107,96 @@ impl Connection {
     pub async fn call_once<M: Method>(self: &Arc<Self>, request: M) -> Result<M::Response> {
         self.retry().unary(request, CALL_TIMEOUT, Error::had_no_effect).await
     }
-}
 
-impl fmt::Debug for Connection {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_list().entries(self.endpoints.iter().map(Endpoint::uri)).finish()
+    pub fn route(&self) -> Result<Route> {
+        lock(&self.route).clone().ok_or_else(Error::closed)
     }
-}
 
-async fn first_serving(endpoints: &[Endpoint]) -> Result<(usize, Channel)> {
-    let mut causes = Vec::new();
-    let mut tls_failed = false;
-    for (index, endpoint) in endpoints.iter().enumerate() {
-        let channel = endpoint.connect_lazy();
-        let check = Body::single(&proto::HealthCheckRequest {}).send(channel.clone(), MetadataMap::new());
-        let cause = match timeout(CONNECT_TIMEOUT, async { check.await?.single().await }).await {
-            Ok(Ok(health)) if health.status == proto::SERVING => return Ok((index, channel)),
-            Ok(Ok(_)) => "the broker is not ready".into(),
-            Ok(Err(error)) => error.reason().into(),
-            Err(_) => format!("no answer within {CONNECT_TIMEOUT:?}"),
-        };
-        // The errors of rustls reach us as text only.
-        tls_failed |= ["certificate", "fatal alert", "corrupt message", "tls"].iter().any(|word| cause.contains(word));
-        causes.push(format!("{} ({cause})", endpoint.uri().to_string().trim_end_matches('/')));
-    }
-    let (name, check) = match tls_failed {
-        true => {
-            ("TLS_HANDSHAKE_FAILED", "that the broker uses TLS, and that both sides trust each other's certificate")
-        }
-        false => ("NETWORK_EXCEPTION", "that the broker is running, and whether it needs TLS or a client certificate"),
-    };
-    let remedy = format!("Check {check}. Use its --grpc-port, which is usually 10400 and not 9400.");
-    Err(Error::new(Code::Unavailable, name, format!("can't connect to {}", causes.join(", ")), &remedy))
-}
-
-/// The attempts of one operation.
-pub struct Retry {
-    pub connection: Arc<Connection>,
-    pause: Duration,
-    /// The route of the latest attempt.
-    moves: usize,
-    authorization: Option<AsciiMetadataValue>,
-    last_error: Option<Error>,
-}
-
-impl Retry {
-    pub async fn start<M: Method>(&mut self, body: Body<M>) -> Result<Responses<M>> {
-        let route = lock(&self.connection.route).clone().ok_or_else(Error::closed)?;
-        (self.moves, self.authorization) = (route.moves, route.authorization);
-        let mut metadata = MetadataMap::new();
+    pub async fn start<M: Method>(&self, Route { channel, terms }: Route, body: Body<M>) -> Result<Responses<M>> {
+        let mut metadata = self.options.metadata.clone();
         if [proto::PutKeyRequest::PATH, proto::AppendStreamRequest::PATH].contains(&M::PATH) {
-            self.connection.tracer.inject(&mut metadata);
+            self.tracer.inject(&mut metadata);
         }
-        if let Some(authorization) = &self.authorization {
-            metadata.insert("authorization", authorization.clone());
+        if let Some(authorization) = terms.authorization {
+            metadata.insert("authorization", authorization);
         }
-        body.send(route.channel, metadata).await
+        body.send(channel, metadata, terms.compression).await
     }
 
-    pub async fn unary<M: Method>(
-        mut self,
-        request: M,
-        limit: Duration,
-        repeatable: fn(&Error) -> bool,
-    ) -> Result<M::Response> {
-        let attempts = async {
-            loop {
-                match async { self.start(Body::single(&request)).await?.single().await }.await {
-                    Ok(response) => return Ok(response),
-                    Err(error) if repeatable(&error) => self.recover(error).await?,
-                    Err(error) => {
-                        self.move_on(&error);
-                        return Err(error);
-                    }
-                }
-            }
-        };
-        timeout(limit, attempts).await.unwrap_or_else(|_| Err(self.timed_out(limit)))
+    pub fn outage(&self) -> Option<Error> {
+        lock(&self.outage).clone()
     }
 
-    /// Prepares the next attempt, or returns the error if it is final.
-    pub async fn recover(&mut self, error: Error) -> Result<()> {
-        match error.code() {
-            Code::Unavailable => self.move_on(&error),
-            Code::Unauthenticated if self.renew_token().await? => {}
-            _ => return Err(error),
-        }
-        tracing::warn!("retrying after {}: {}", error.name(), error.reason());
-        self.last_error = Some(error);
-        sleep(self.pause.mul_f64(0.8 + 0.4 * fastrand::f64())).await;
-        self.pause = MAX_PAUSE.min(self.pause * 2);
-        Ok(())
+    /// Returns the previous value.
+    pub fn set_outage(&self, error: Option<Error>) -> Option<Error> {
+        std::mem::replace(&mut lock(&self.outage), error)
     }
 
-    /// Notes progress, so that the next pause is short again.
-    pub fn reset(&mut self) {
-        (self.pause, self.last_error) = (MIN_PAUSE, None);
-    }
-
-    pub fn timed_out(&self, limit: Duration) -> Error {
-        Error::timed_out(limit, self.last_error.as_ref())
-    }
-
-    fn move_on(&self, error: &Error) {
-        let endpoints = &self.connection.endpoints;
-        // Keep a working connection to the only broker.
-        if error.code() == Code::Unavailable
-            && (endpoints.len() > 1 || error.kind() == ErrorKind::Network)
-            && let Some(route) = lock(&self.connection.route).as_mut()
-            && route.moves == self.moves
+    pub fn move_on(self: &Arc<Self>, failed: &Terms, error: &Error) {
         {
-            route.moves += 1;
-            route.channel = endpoints[route.moves % endpoints.len()].connect_lazy();
+            let (mut route, mut brokers) = (lock(&self.route), lock(&self.brokers));
+            let Some(route) = route.as_mut().filter(|route| route.terms.moves == failed.moves) else { return };
+            // Keep a working connection to the only broker.
+            if error.code() != Code::Unavailable || (brokers.all().len() == 1 && error.kind() != ErrorKind::Network) {
+                return;
+            }
+            brokers.advance();
+            route.channel = brokers.current().connect_lazy();
+            route.terms.moves += 1;
+            route.terms.address = address::of(brokers.current()).into();
+            route.terms.compression = self.options.compression;
+        }
+        self.discover();
+    }
+
+    /// Lasts until the next move, because the next broker may be newer.
+    pub fn stop_compressing(&self) {
+        if let Some(route) = lock(&self.route).as_mut() {
+            route.terms.compression = Compression::None;
         }
     }
 
     /// Returns whether there is another token than the rejected one.
-    async fn renew_token(&self) -> Result<bool> {
-        let authorization = self.connection.token.authorization().await?;
-        let renewed = authorization != self.authorization;
-        lock(&self.connection.route).as_mut().ok_or_else(Error::closed)?.authorization = authorization;
+    pub async fn renew_token(&self, rejected: &Terms) -> Result<bool> {
+        let authorization = self.options.token.authorization().await?;
+        let renewed = authorization != rejected.authorization;
+        lock(&self.route).as_mut().ok_or_else(Error::closed)?.terms.authorization = authorization;
         Ok(renewed)
+    }
+
+    /// Asks the current broker for the others, once. A failure changes nothing.
+    fn discover(self: &Arc<Self>) -> Option<JoinHandle<()>> {
+        let mut route = self.route().ok().filter(|_| self.options.discovery)?;
+        route.terms.compression = Compression::None;
+        let connection = self.clone();
+        Some(tokio::spawn(async move {
+            let body = Body::single(&proto::DescribeClusterRequest {});
+            let lookup = timeout(CONNECT_TIMEOUT, async { connection.start(route, body).await?.single().await });
+            let Some(Ok(Ok(cluster))) = connection.closing.run_until_cancelled(lookup).await else { return };
+            let learned = connection.endpoints_of(&cluster.grpc_addresses);
+            lock(&connection.brokers).learn(learned);
+        }))
+    }
+
+    /// Skips the addresses that `connect` would refuse. Known endpoints are reused, because setting up TLS is slow.
+    fn endpoints_of(&self, addresses: &[String]) -> Vec<Endpoint> {
+        let known = lock(&self.brokers).all().to_vec();
+        let endpoints = addresses.iter().take(MAX_LEARNED).filter_map(|address| {
+            let address = address.to_ascii_lowercase();
+            let endpoint = known.iter().find(|endpoint| address::of(endpoint) == address).cloned();
+            endpoint.or_else(|| self.options.transport.endpoint(&address).ok())
+        });
+        endpoints.collect()
+    }
+}
+
+fn slow_token(limit: Duration) -> Error {
+    let reason = format!("the token function did not return within {limit:?}");
+    Error::new(Code::DeadlineExceeded, "REQUEST_TIMED_OUT", reason, "Check it, or raise connect_timeout.")
+}
+
+impl fmt::Debug for Connection {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_list().entries(lock(&self.brokers).all().iter().map(Endpoint::uri)).finish()
     }
 }

@@ -1,30 +1,34 @@
 //! Reads as a member of a group. Handlers run in the caller's future, and a task of its own serves the call.
 
+mod dispatch;
 mod handler;
+mod lease;
 mod member;
 mod membership;
+mod rebalance;
+mod records;
 mod transform;
 
 use std::fmt;
-use std::pin::pin;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use futures_util::future::{self, BoxFuture, FusedFuture, FutureExt};
-use futures_util::stream::{FuturesUnordered, StreamExt};
+use futures_util::future::{self, BoxFuture, FutureExt};
 use tokio::sync::Notify;
-use tokio::task::coop::{consume_budget, unconstrained};
-use tokio_util::sync::CancellationToken;
 
 pub use self::handler::HandlerError;
 use self::member::{Job, Member, Outcome};
+pub use self::rebalance::{Rebalance, TopicPartition};
+pub use self::records::Records;
 use crate::connection::Connection;
 use crate::proto::consume_request::{Join, Retry};
 use crate::proto::duration_ms;
 use crate::{Error, Output, Received, Result, Start, TransactionalProducer, lock};
 
+type Hook = Box<dyn Fn(Rebalance) -> BoxFuture<'static, Result<(), HandlerError>> + Send + Sync>;
+
 /// The options of a group's member; see [`Client::consumer`](crate::Client::consumer).
-#[must_use = "call `run` or `transform`"]
+#[must_use = "call `run`, `run_batches`, `records` or `transform`"]
 pub struct Consumer {
     connection: Arc<Connection>,
     join: Join,
@@ -34,6 +38,8 @@ pub struct Consumer {
     session_timeout: Option<Duration>,
     progress_timeout: Option<Duration>,
     concurrency: usize,
+    max_batch_records: usize,
+    hook: Option<Hook>,
     shutdown: BoxFuture<'static, ()>,
 }
 
@@ -42,7 +48,8 @@ struct Shared {
     connection: Arc<Connection>,
     join: Join,
     member: Mutex<Member>,
-    delivered: Notify,
+    /// Wakes the dispatcher.
+    changed: Notify,
 }
 
 impl Consumer {
@@ -56,6 +63,8 @@ impl Consumer {
             session_timeout: None,
             progress_timeout: None,
             concurrency: 1,
+            max_batch_records: 500,
+            hook: None,
             shutdown: future::pending().boxed(),
         }
     }
@@ -111,9 +120,27 @@ impl Consumer {
         Self { progress_timeout: Some(timeout), ..self }
     }
 
-    /// How many handlers [`run`](Self::run) has in progress at once, each for another partition. The default is 1.
+    /// How many handlers are in progress at once, each for another partition. The default is 1.
+    ///
+    /// It applies to [`run`](Self::run) and [`run_batches`](Self::run_batches).
     pub fn concurrency(self, concurrency: usize) -> Self {
         Self { concurrency, ..self }
+    }
+
+    /// The largest batch of [`run_batches`](Self::run_batches). The default is 500.
+    pub fn max_batch_records(self, max_batch_records: usize) -> Self {
+        Self { max_batch_records, ..self }
+    }
+
+    /// Calls `hook` when the member receives or gives up a partition. A retry or a reconnect that keeps it calls none.
+    ///
+    /// A hook takes a handler's place in the [`concurrency`](Self::concurrency), and has the same progress timeout.
+    /// If it fails or panics, the consumer stops cleanly and returns that error. Dropping a consumer calls no hook.
+    pub fn on_rebalance<F>(self, hook: impl Fn(Rebalance) -> F + Send + Sync + 'static) -> Self
+    where
+        F: Future<Output = Result<(), HandlerError>> + Send + 'static,
+    {
+        Self { hook: Some(Box::new(move |rebalance| hook(rebalance).boxed())), ..self }
     }
 
     /// Stops cleanly when `signal` completes: lets running handlers return, commits, and leaves the group.
@@ -147,7 +174,36 @@ impl Consumer {
                 Err(error) => Outcome::Failed(error),
             })
         };
-        self.dispatch(shared, work).await
+        dispatch::run(self, shared, work).await
+    }
+
+    /// Like [`run`](Self::run), but `handler` gets the waiting records of one partition. It never waits for more.
+    ///
+    /// Success finishes them all. After a failure it gets half as many, so a record may come several times.
+    /// Only a record that fails alone uses up an attempt.
+    pub async fn run_batches<F>(self, handler: impl Fn(Vec<Received>) -> F) -> Result<()>
+    where
+        F: Future<Output = Result<(), HandlerError>>,
+    {
+        let (shared, handler, max_records) = (&self.share()?, &handler, self.max_batch_records);
+        let work = |job: Job| async move {
+            let batch = lock(&shared.member).batch(&job, max_records);
+            let Some((batch, next_offset)) = batch else { return Ok(Outcome::Postponed) };
+            let count = batch.len();
+            Ok(match handler::call_batch(shared, batch, handler).await {
+                Ok(()) => Outcome::Committed { count, next_offset },
+                Err(error) => Outcome::failed(count, error),
+            })
+        };
+        dispatch::run(self, shared, work).await
+    }
+
+    /// Returns the records as a stream, for a plain loop. A record is finished when you ask for the next.
+    ///
+    /// The stream ends after the shutdown signal, or after an error with which [`run`](Self::run) would fail.
+    pub fn records(self) -> Result<Records> {
+        let shared = self.share()?;
+        Ok(Records::new(self, shared))
     }
 
     /// Like [`run`](Self::run), but commits the handler's [`Output`] together with the offsets: exactly once.
@@ -162,15 +218,19 @@ impl Consumer {
         F: Future<Output = Result<(), HandlerError>>,
     {
         let shared = &self.share()?;
-        self.concurrency(1).dispatch(shared, |job| transform::run(shared, job, &producer, &handler)).await
+        dispatch::run(self.concurrency(1), shared, |job| transform::run(shared, job, &producer, &handler)).await
     }
 
     fn share(&self) -> Result<Arc<Shared>> {
         if self.connection.closing.is_cancelled() {
             return Err(Error::closed());
         }
-        if self.attempts == 0 || self.concurrency == 0 {
-            let option = if self.attempts == 0 { "attempts" } else { "concurrency" };
+        let counts = [
+            ("attempts", self.attempts as usize),
+            ("concurrency", self.concurrency),
+            ("max_batch_records", self.max_batch_records),
+        ];
+        if let Some((option, _)) = counts.iter().find(|(_, count)| *count == 0) {
             return Err(Error::usage(format!("{option} is 0"), "Use 1 or more."));
         }
         let (min, max) = self.backoff;
@@ -190,51 +250,8 @@ impl Consumer {
             ..self.join.clone()
         };
         let connection = self.connection.clone();
-        Ok(Arc::new(Shared { connection, join, member: Mutex::default(), delivered: Notify::new() }))
-    }
-
-    async fn dispatch<F>(self, shared: &Arc<Shared>, work: impl Fn(Job) -> F) -> Result<()>
-    where
-        F: Future<Output = Result<Outcome>>,
-    {
-        let leave = CancellationToken::new();
-        let membership = tokio::spawn(membership::run(shared.clone(), leave.clone()));
-        let leave_on_drop = leave.clone().drop_guard();
-        let mut stop = pin!(
-            async {
-                tokio::select! {
-                    () = self.shutdown => {}
-                    () = self.connection.closing.cancelled() => {}
-                    () = leave.cancelled() => {}
-                }
-                lock(&shared.member).stop();
-            }
-            .fuse()
-        );
-        let mut running = FuturesUnordered::new();
-        let mut result = Ok(());
-        while result.is_ok() && !(stop.is_terminated() && running.is_empty()) {
-            while running.len() < self.concurrency {
-                let Some(job) = lock(&shared.member).next_job() else { break };
-                running.push(work(job.clone()).map(|outcome| (job, outcome)));
-            }
-            // Handlers that never wait must not starve other tasks.
-            consume_budget().await;
-            tokio::select! {
-                biased;
-                () = &mut stop => {}
-                Some((job, outcome)) = running.next() => {
-                    // Check the signal again, because it may be why the handler has failed.
-                    if matches!(outcome, Ok(Outcome::Failed(_))) {
-                        unconstrained(&mut stop).now_or_never();
-                    }
-                    result = outcome.map(|outcome| lock(&shared.member).finish(&job, outcome));
-                }
-                () = shared.delivered.notified() => {}
-            }
-        }
-        drop(leave_on_drop);
-        result.and(membership.await.unwrap_or_else(|_| Err(Error::closed())))
+        let member = Mutex::new(if self.hook.is_some() { Member::with_hooks() } else { Member::default() });
+        Ok(Arc::new(Shared { connection, join, member, changed: Notify::new() }))
     }
 }
 

@@ -68,6 +68,7 @@ struct Details {
     text: String,
     remedy: String,
     had_no_effect: bool,
+    unsent: bool,
 }
 
 impl Error {
@@ -89,6 +90,13 @@ impl Error {
     /// What to do about it.
     pub fn remedy(&self) -> &str {
         &self.0.remedy
+    }
+
+    /// Whether a send timed out before its record left the client, so that the record will never be stored.
+    ///
+    /// After any other timeout, the record may be stored.
+    pub fn is_unsent(&self) -> bool {
+        self.0.unsent
     }
 
     pub(crate) fn had_no_effect(&self) -> bool {
@@ -121,9 +129,18 @@ impl Error {
     }
 
     pub(crate) fn timed_out(limit: Duration, last: Option<&Error>) -> Self {
-        let last = last.map(|error| format!("; the last error was {}: {}", error.name(), error.reason()));
-        let reason = format!("the request did not succeed within {limit:?}{}", last.unwrap_or_default());
-        Self::new(Code::DeadlineExceeded, "REQUEST_TIMED_OUT", reason, CHECK_EFFECT)
+        Self(Arc::new(Details::timed_out(format!("the request did not succeed within {limit:?}"), last, CHECK_EFFECT)))
+    }
+
+    pub(crate) fn unanswered(limit: Duration, last: Option<&Error>) -> Self {
+        let reason = format!("the record got no answer within {limit:?}, and may still be stored");
+        Self(Arc::new(Details::timed_out(reason, last, CHECK_EFFECT)))
+    }
+
+    pub(crate) fn unsent(limit: Duration, last: Option<&Error>) -> Self {
+        let reason = format!("the record could not be sent within {limit:?}, and was not stored");
+        let details = Details::timed_out(reason, last, "Check the broker, and send the record again.");
+        Self(Arc::new(Details { unsent: true, ..details }))
     }
 
     pub(crate) fn from_problem(problem: proto::Problem) -> Self {
@@ -146,6 +163,7 @@ impl Error {
                 text: status.message().into(),
                 remedy: trailer("streambus-remedy").unwrap_or_default().into(),
                 had_no_effect: trailer("streambus-retry").is_some_and(|retry| retry == "safe"),
+                unsent: false,
             },
             (None, Some(source)) => Details {
                 had_no_effect: chain(source).any(|cause| cause.is::<tonic::ConnectError>()),
@@ -164,7 +182,12 @@ const CHECK_EFFECT: &str = "Check the broker. Before you repeat a write, check w
 impl Details {
     fn new(code: Code, name: &str, reason: &str, remedy: &str) -> Self {
         let text = format!("{name}: {}. {remedy}", reason.trim_end_matches('.'));
-        Self { code, name: name.into(), text, remedy: remedy.into(), had_no_effect: false }
+        Self { code, name: name.into(), text, remedy: remedy.into(), had_no_effect: false, unsent: false }
+    }
+
+    fn timed_out(reason: String, last: Option<&Error>, remedy: &str) -> Self {
+        let last = last.map(|error| format!("; the last error was {}: {}", error.name(), error.reason()));
+        Self::new(Code::DeadlineExceeded, "REQUEST_TIMED_OUT", &(reason + &last.unwrap_or_default()), remedy)
     }
 
     fn broken(reason: &str) -> Self {

@@ -1,17 +1,21 @@
 #![doc = include_str!("../README.md")]
 
+mod address;
 mod admin;
+mod brokers;
 mod call;
 mod client;
 mod client_builder;
 mod connection;
 mod consumer;
 mod error;
+mod health;
 mod keys;
 mod producer;
 mod proto;
 mod reader;
 mod record;
+mod retry;
 mod streams;
 mod subscription;
 mod tls;
@@ -23,8 +27,8 @@ mod transaction;
 pub use admin::{Admin, Cluster, Group, Lag, NewTopic, Partition, Topic};
 pub use bytes::Bytes;
 pub use client::{Client, connect};
-pub use client_builder::ClientBuilder;
-pub use consumer::{Consumer, HandlerError};
+pub use client_builder::{ClientBuilder, Compression};
+pub use consumer::{Consumer, HandlerError, Rebalance, Records, TopicPartition};
 pub use error::{Error, ErrorKind, Result};
 pub use keys::{Condition, Entry, Keys};
 pub use producer::Receipt;

@@ -1,5 +1,6 @@
 //! Accepts records, and queues them for one task for each topic.
 
+mod answers;
 mod queue;
 mod sender;
 
@@ -8,13 +9,15 @@ use std::fmt;
 use std::pin::Pin;
 use std::sync::{Arc, Mutex};
 use std::task::{Context, Poll};
+use std::time::Duration;
 
 use tokio::sync::{Semaphore, oneshot};
+use tokio::time::{Instant, sleep_until};
 use tokio_util::sync::CancellationToken;
 
 use self::queue::{Pending, Queue};
-use crate::connection::Connection;
-use crate::{Code, Error, Place, Record, Result, lock};
+use crate::connection::{Connection, WRITE_TIMEOUT};
+use crate::{Code, Error, ErrorKind, Place, Record, Result, lock};
 
 const MAX_RECORD_BYTES: usize = 16 << 20;
 const MAX_UNANSWERED_BYTES: usize = 32 << 20;
@@ -94,7 +97,13 @@ impl Producer {
         };
         let size_bytes = check_size(record.size_bytes()).map_err(refuse)?;
         let record = record.into_proto().map_err(refuse)?;
-        let permit = self.0.budget.acquire_many(size_bytes).await;
+        let deadline = self.0.connection.options.send_timeout.map(|timeout| Instant::now() + timeout);
+        let permit = tokio::select! {
+            biased;
+            permit = self.0.budget.acquire_many(size_bytes) => permit,
+            Some(()) = self.0.wait_until(deadline) => return Err(refuse(self.0.timed_out(Error::unsent))),
+        };
+        let deadline = deadline.unwrap_or_else(|| Instant::now() + WRITE_TIMEOUT);
 
         let mut state = lock(&self.0.state);
         // Check again under the lock, so that no record slips in behind the last flush.
@@ -113,7 +122,7 @@ impl Producer {
         }
         permit.forget();
         let (answer, receipt) = oneshot::channel();
-        queue.push(&record, Pending { size_bytes, answer, report, span });
+        queue.push(&record, Pending { deadline, size_bytes, answer, report, span });
         state.used = true;
         Ok(Receipt(receipt))
     }
@@ -124,6 +133,11 @@ impl Producer {
 
     pub fn is_unused(&self) -> bool {
         !lock(&self.0.state).used
+    }
+
+    /// Whether a timeout has failed the transaction.
+    pub fn has_timed_out(&self) -> bool {
+        lock(&self.0.state).failure.as_ref().is_some_and(|error| error.kind() == ErrorKind::TimedOut)
     }
 
     pub async fn flush(&self) -> Result<()> {
@@ -151,6 +165,24 @@ pub fn check_size(size_bytes: usize) -> Result<u32> {
 }
 
 impl Shared {
+    fn send_timeout(&self) -> Duration {
+        self.connection.options.send_timeout.unwrap_or(WRITE_TIMEOUT)
+    }
+
+    fn timed_out(&self, describe: fn(Duration, Option<&Error>) -> Error) -> Error {
+        describe(self.send_timeout(), self.connection.outage().as_ref())
+    }
+
+    /// Uses the client's timers, because the caller may run outside Tokio.
+    async fn wait_until(&self, deadline: Option<Instant>) -> Option<()> {
+        let sleep = {
+            let _runtime = self.runtime.enter();
+            sleep_until(deadline?)
+        };
+        sleep.await;
+        Some(())
+    }
+
     fn fail_transaction(&self, error: &Error) {
         if self.transaction.is_some() {
             self.fail_flush(error);

@@ -47,6 +47,24 @@ pub fn time_ms(time: SystemTime) -> Result<i64> {
     ms.ok_or_else(|| Error::usage(format!("{time:?} is out of range"), "Use a time from 1970 on."))
 }
 
+/// Formats a time for `from`, which takes the years 1970 to 9999. Any other time selects the same records as its bound.
+pub fn time_text(time: SystemTime) -> String {
+    const LAST_MS: u128 = 253_402_300_799_999;
+    let ms = time.duration_since(UNIX_EPOCH).unwrap_or_default().as_millis().min(LAST_MS);
+    let (mut day, mut year, mut month) = (ms / 86_400_000, 1970, 1);
+    loop {
+        let length = match month {
+            2 => 28 + u128::from(year % 4 == 0 && (year % 100 != 0 || year % 400 == 0)),
+            4 | 6 | 9 | 11 => 30,
+            _ => 31,
+        };
+        let Some(rest) = day.checked_sub(length) else { break };
+        (day, year, month) = (rest, year + month / 12, month % 12 + 1);
+    }
+    let (hour, minute, second) = (ms / 3_600_000 % 24, ms / 60_000 % 60, ms / 1000 % 60);
+    format!("{year}-{month:02}-{:02}T{hour:02}:{minute:02}:{second:02}.{:03}Z", day + 1, ms % 1000)
+}
+
 pub fn duration(ms: i64) -> Duration {
     Duration::from_millis(ms.try_into().unwrap_or(0))
 }
@@ -57,4 +75,22 @@ pub fn time(ms: i64) -> SystemTime {
 
 pub fn non_empty(text: String) -> Option<String> {
     (!text.is_empty()).then_some(text)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn formats_times_in_utc() {
+        for (time, text) in [
+            (UNIX_EPOCH - Duration::from_secs(1), "1970-01-01T00:00:00.000Z"),
+            (time(951_868_799_999), "2000-02-29T23:59:59.999Z"),
+            (time(1_798_761_600_007), "2027-01-01T00:00:00.007Z"),
+            (time(4_107_542_400_000), "2100-03-01T00:00:00.000Z"),
+            (time(300_000_000_000_000), "9999-12-31T23:59:59.999Z"),
+        ] {
+            assert_eq!(time_text(time), text);
+        }
+    }
 }

@@ -5,8 +5,9 @@ use std::sync::Arc;
 use futures_util::{Stream, StreamExt, TryStreamExt, stream};
 
 use crate::call::{Body, Responses};
-use crate::connection::{Connection, Retry};
+use crate::connection::Connection;
 use crate::proto::{self, Method};
+use crate::retry::Retry;
 use crate::{Error, Items, Result};
 
 /// A call with many responses, which is repeated for as long as its errors allow.
@@ -37,8 +38,11 @@ impl<M: Method> Reader<M> {
 
     async fn attempt(&mut self) -> Result<Option<M::Response>> {
         match &mut self.responses {
-            Some(responses) => responses.next().await.inspect(|_| self.retry.reset()),
-            None => self.responses.insert(self.retry.start(Body::single(&self.request)).await?).next().await,
+            Some(responses) => responses.next().await.inspect(|_| self.retry.succeeded()),
+            None => {
+                let responses = self.responses.insert(self.retry.start(Body::single(&self.request)).await?);
+                responses.next().await.inspect(|_| self.retry.reached())
+            }
         }
     }
 }

@@ -1,16 +1,17 @@
 //! Reads a topic without a group.
 
 use std::collections::BTreeMap;
+use std::iter;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, SystemTime};
 
-use futures_util::stream;
+use futures_util::{Stream, TryStreamExt, stream};
 
 use crate::connection::Connection;
 use crate::proto::subscribe_response::Kind;
 use crate::proto::{self, SubscribeRequest, start};
 use crate::reader::{Reader, flatten};
-use crate::{Items, Received, Result};
+use crate::{Error, Items, Received, Result};
 
 /// Where reading begins.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -25,6 +26,8 @@ pub enum Start {
     Last(u64),
     /// This long ago.
     Ago(Duration),
+    /// The first record from this time on. The time types of `chrono`, `jiff` and `time` convert with `into()`.
+    At(SystemTime),
     /// The next offset to read, by partition. Other partitions start at their oldest record.
     Offsets(BTreeMap<u32, i64>),
     /// Anything that `from` accepts in the HTTP API, such as `2026-11-23T10:00Z` or a resume token.
@@ -38,6 +41,7 @@ impl Start {
             Self::Latest | Self::Last(0) => "latest".into(),
             Self::Last(count) => format!("-{count}"),
             Self::Ago(duration) => format!("-{}ms", duration.as_millis()),
+            Self::At(time) => proto::time_text(time),
             Self::Offsets(next) => {
                 next.iter().map(|(partition, offset)| format!("{partition}:{offset}")).collect::<Vec<_>>().join(",")
             }
@@ -95,12 +99,32 @@ impl Subscription {
     ///
     /// After a lost connection it retries for ever, and continues without a gap or a duplicate.
     pub async fn open(self) -> Result<Items<Received>> {
+        Ok(flatten(self.deliveries().await?))
+    }
+
+    /// Like [`open`](Self::open), but each item has 1 to `max_records` records of one partition.
+    ///
+    /// A batch has the records that arrived together. It never waits for more.
+    pub async fn open_batches(self, max_records: usize) -> Result<Items<Vec<Received>>> {
+        if max_records == 0 {
+            return Err(Error::usage("max_records is 0", "Use 1 or more."));
+        }
+        let split = move |records: Vec<Received>| {
+            let mut records = records.into_iter();
+            let batches = iter::repeat_with(move || records.by_ref().take(max_records).collect::<Vec<_>>());
+            batches.take_while(|batch| !batch.is_empty()).collect()
+        };
+        Ok(flatten(self.deliveries().await?.map_ok(split)))
+    }
+
+    async fn deliveries(self) -> Result<impl Stream<Item = Result<Vec<Received>>>> {
         let topic = self.request.topic.as_str().into();
         let mut cursor = Cursor { topic, reader: Reader::new(&self.connection, self.request), started: false };
         while !cursor.started && cursor.next().await?.is_some() {}
-        Ok(flatten(stream::try_unfold(cursor, |mut cursor| async move {
-            Ok(cursor.next().await?.map(|records| (records, cursor)))
-        })))
+        Ok(stream::try_unfold(
+            cursor,
+            |mut cursor| async move { Ok(cursor.next().await?.map(|records| (records, cursor))) },
+        ))
     }
 }
 

@@ -80,9 +80,8 @@ impl Tls {
         [&self.ca, &self.certificate, &self.key].into_iter().flatten().collect()
     }
 
-    pub fn secure(&self, endpoint: Endpoint) -> Result<Endpoint> {
-        let host = endpoint.uri().host().unwrap_or_default().trim_matches(['[', ']']);
-        let config = ClientTlsConfig::new().domain_name(host).timeout(crate::connection::CONNECT_TIMEOUT);
+    pub fn read(&self) -> Result<Secure> {
+        let config = ClientTlsConfig::new().timeout(crate::connection::CONNECT_TIMEOUT);
         let config = match &self.ca {
             Some(ca) => config.ca_certificate(Certificate::from_pem(ca.read("CERTIFICATE")?)),
             None => config.with_native_roots(),
@@ -97,8 +96,23 @@ impl Tls {
                 return Err(Error::usage(reason, "Set both STREAMBUS_TLS_CERT and STREAMBUS_TLS_KEY."));
             }
         };
+        Ok(Secure { config, sources: format!("{:?}", self.sources()) })
+    }
+}
+
+/// The settings with the content of their files.
+pub struct Secure {
+    config: ClientTlsConfig,
+    sources: String,
+}
+
+impl Secure {
+    /// The broker's certificate must name the endpoint's host.
+    pub fn apply(&self, endpoint: Endpoint) -> Result<Endpoint> {
+        let host = endpoint.uri().host().unwrap_or_default().trim_matches(['[', ']']);
+        let config = self.config.clone().domain_name(host);
         endpoint.tls_config(config).map_err(|error| {
-            let reason = format!("can't set up TLS with {:?}: {}", self.sources(), root_cause(&error));
+            let reason = format!("can't set up TLS with {}: {}", self.sources, root_cause(&error));
             Error::usage(reason, "Use complete PEM files, and the certificate's own key without a password.")
         })
     }

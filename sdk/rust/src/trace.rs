@@ -4,7 +4,7 @@ use std::collections::HashMap;
 
 use opentelemetry::global::{self, BoxedTracer};
 use opentelemetry::propagation::Extractor;
-use opentelemetry::trace::{FutureExt, SpanKind, Status, TraceContextExt, Tracer as _};
+use opentelemetry::trace::{FutureExt, SpanContext, SpanKind, Status, TraceContextExt, Tracer as _};
 use opentelemetry::{Context, InstrumentationScope, KeyValue};
 use tonic::metadata::{AsciiMetadataKey, MetadataMap};
 
@@ -39,14 +39,33 @@ impl Tracer {
 
     pub fn process(&self, group: &str, record: &Received) -> Span {
         let Some(tracer) = &self.0 else { return Span(None) };
-        let parent = global::get_text_map_propagator(|it| it.extract_with_context(&Context::new(), record));
-        let context = start(tracer, "process", SpanKind::Consumer, &record.topic, &parent);
+        let context = start(tracer, "process", SpanKind::Consumer, &record.topic, &origin(record));
         if context.span().is_recording() {
             context.span().set_attribute(KeyValue::new("messaging.consumer.group.name", group.to_owned()));
             set_place(&context, Place { partition: record.partition, offset: record.offset });
         }
         Span(Some(Box::new(context)))
     }
+
+    /// A batch has many origins, so its span links to them instead of having a parent.
+    pub fn process_batch(&self, group: &str, batch: &[Received]) -> Span {
+        let (Some(tracer), Some(first)) = (&self.0, batch.first()) else { return Span(None) };
+        let context = start(tracer, "process", SpanKind::Consumer, &first.topic, &Context::new());
+        if context.span().is_recording() {
+            context.span().set_attributes([
+                KeyValue::new("messaging.consumer.group.name", group.to_owned()),
+                KeyValue::new("messaging.destination.partition.id", first.partition.to_string()),
+                KeyValue::new("messaging.batch.message_count", batch.len() as i64),
+            ]);
+            let origins = batch.iter().map(|record| origin(record).span().span_context().clone());
+            origins.filter(SpanContext::is_valid).for_each(|origin| context.span().add_link(origin, Vec::new()));
+        }
+        Span(Some(Box::new(context)))
+    }
+}
+
+fn origin(record: &Received) -> Context {
+    global::get_text_map_propagator(|propagator| propagator.extract_with_context(&Context::new(), record))
 }
 
 fn start(tracer: &BoxedTracer, operation: &'static str, kind: SpanKind, topic: &str, parent: &Context) -> Context {

@@ -20,6 +20,10 @@ impl Tracer {
     pub fn process(&self, _: &str, _: &Received) -> Span {
         Span
     }
+
+    pub fn process_batch(&self, _: &str, _: &[Received]) -> Span {
+        Span
+    }
 }
 
 pub struct Span;

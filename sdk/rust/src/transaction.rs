@@ -191,6 +191,10 @@ impl Transaction<'_> {
 pub struct Output(Arc<Producer>);
 
 impl Output {
+    pub(crate) fn has_timed_out(&self) -> bool {
+        self.0.has_timed_out()
+    }
+
     /// Adds a record, and waits for its place.
     pub async fn send(&self, topic: &str, record: Record) -> Result<Place> {
         self.0.send(topic, record).await

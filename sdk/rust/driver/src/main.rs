@@ -3,11 +3,13 @@
 mod telemetry;
 
 use std::process::ExitCode;
-use std::time::{Duration, Instant};
+use std::time::{Duration, Instant, UNIX_EPOCH};
 use std::{env, fs, future, io, thread};
 
 use futures_util::{StreamExt, TryStreamExt};
-use streambus::{Bytes, Client, Consumer, HandlerError, Receipt, Received, Record, Result};
+use streambus::{
+    Bytes, Client, Compression, Consumer, HandlerError, Rebalance, Receipt, Received, Record, Result, Start,
+};
 use tokio::sync::mpsc;
 
 #[tokio::main]
@@ -26,23 +28,55 @@ async fn main() -> ExitCode {
 
 async fn run(arguments: &[&str]) -> Result<()> {
     let &[command, servers, ref rest @ ..] = arguments else { usage() };
-    let mut builder = Client::builder(servers);
-    if let Some(path) = env::var_os("DRIVER_TOKEN_FILE") {
-        builder = builder.token_with(move || future::ready(fs::read_to_string(&path)));
-    }
-    let client = &builder.connect().await?;
+    let client = &connect(servers).await?;
     match (command, rest) {
         ("produce", [topic]) => produce(client, topic).await,
         ("subscribe", [topic]) => subscribe(client, topic).await,
         ("consume", [group, topic, dead, work_ms]) => {
             consume(consumer(client, group, topic, dead), number(work_ms)).await
         }
+        ("consume-batches", [group, topic, dead, max]) => {
+            consume_batches(consumer(client, group, topic, dead).max_batch_records(number(max))).await
+        }
+        ("iterate", [group, topic]) => iterate(consumer(client, group, topic, "")).await,
         ("transform", [group, topic, dead, to, id]) => {
             transform(client, consumer(client, group, topic, dead), to, id).await
         }
         ("bench", [topic, count, bytes]) => bench(client, topic, number(count), number(bytes)).await,
         _ => usage(),
     }
+}
+
+async fn connect(servers: &str) -> Result<Client> {
+    let mut builder = Client::builder(servers).discovery(!is_set("DRIVER_DISCOVERY", "off"));
+    if let Some(path) = env::var_os("DRIVER_TOKEN_FILE") {
+        builder = builder.token_with(move || future::ready(fs::read_to_string(&path)));
+    }
+    if let Ok(name) = env::var("DRIVER_NAME") {
+        builder = builder.name(name);
+    }
+    if let Some(timeout) = duration("DRIVER_CONNECT_TIMEOUT_MS") {
+        builder = builder.connect_timeout(timeout);
+    }
+    if let Some(timeout) = duration("DRIVER_SEND_TIMEOUT_MS") {
+        builder = builder.send_timeout(timeout);
+    }
+    if is_set("DRIVER_COMPRESSION", "gzip") {
+        builder = builder.compression(Compression::Gzip);
+    }
+    builder.connect().await
+}
+
+fn is_set(name: &str, value: &str) -> bool {
+    env::var(name).is_ok_and(|actual| actual == value)
+}
+
+fn duration(name: &str) -> Option<Duration> {
+    env::var(name).ok().map(|ms| Duration::from_millis(number(&ms)))
+}
+
+fn start() -> Start {
+    duration("DRIVER_FROM_MS").map_or(Start::Earliest, |since| Start::At(UNIX_EPOCH + since))
 }
 
 fn usage() -> ! {
@@ -79,7 +113,10 @@ async fn produce(client: &Client, topic: &str) -> Result<()> {
             let Some(receipt) = receipts.recv().await else { break };
             match async { receipt?.await }.await {
                 Ok(place) => println!("stored {line} {} {}", place.partition, place.offset),
-                Err(error) => println!("failed {line} {}", error.name()),
+                Err(error) => {
+                    eprintln!("{error}");
+                    println!("failed {line} {}", error.name());
+                }
             }
         }
     };
@@ -88,7 +125,7 @@ async fn produce(client: &Client, topic: &str) -> Result<()> {
 }
 
 async fn subscribe(client: &Client, topic: &str) -> Result<()> {
-    let records = futures_util::stream::once(client.subscription(topic).open()).try_flatten();
+    let records = futures_util::stream::once(client.subscription(topic).start(start()).open()).try_flatten();
     let print = async |record: Received| {
         println!("record {} {} {}", record.partition, record.offset, record.text().unwrap_or("?"));
         Ok(())
@@ -97,12 +134,30 @@ async fn subscribe(client: &Client, topic: &str) -> Result<()> {
 }
 
 fn consumer(client: &Client, group: &str, topic: &str, dead: &str) -> Consumer {
-    client
+    let consumer = client
         .consumer(group, [topic])
+        .start(start())
+        .instance_id(env::var("DRIVER_INSTANCE_ID").unwrap_or_default())
         .attempts(3)
         .backoff(Duration::from_millis(10), Duration::from_millis(50))
         .dead_letters(dead)
-        .shutdown_on(end_of_input())
+        .shutdown_on(end_of_input());
+    if is_set("DRIVER_HOOKS", "on") { consumer.on_rebalance(print_rebalance) } else { consumer }
+}
+
+async fn print_rebalance(rebalance: Rebalance) -> Result<(), HandlerError> {
+    let (word, place) = match rebalance {
+        Rebalance::Assigned(place) => ("assigned", place),
+        Rebalance::Revoked(place) => ("revoked", place),
+        Rebalance::Lost(place) => ("lost", place),
+    };
+    println!("{word} {} {}", place.topic, place.partition);
+    Ok(())
+}
+
+fn describe(record: &Received) -> String {
+    let Received { topic, partition, offset, attempt, .. } = record;
+    format!("{topic} {partition} {offset} {attempt} {}", record.text().unwrap_or("?"))
 }
 
 fn refuse_poison(record: &Received) -> Result<(), HandlerError> {
@@ -111,9 +166,11 @@ fn refuse_poison(record: &Received) -> Result<(), HandlerError> {
 
 async fn consume(consumer: Consumer, work_ms: u64) -> Result<()> {
     let handler = async |record: Received| {
-        let Received { topic, partition, offset, attempt, .. } = &record;
-        let line = format!("{topic} {partition} {offset} {attempt} {}", record.text()?);
+        let line = describe(&record);
         println!("begin {line}");
+        if record.text()? == "crash" {
+            std::process::exit(3);
+        }
         if work_ms > 0 {
             tokio::time::sleep(Duration::from_millis(work_ms)).await;
         }
@@ -122,6 +179,25 @@ async fn consume(consumer: Consumer, work_ms: u64) -> Result<()> {
         Ok(())
     };
     consumer.run(handler).await
+}
+
+async fn consume_batches(consumer: Consumer) -> Result<()> {
+    let handler = async |batch: Vec<Received>| {
+        println!("batch {} {} {}", batch[0].topic, batch[0].partition, batch.len());
+        batch.iter().for_each(|record| println!("begin {}", describe(record)));
+        batch.iter().try_for_each(refuse_poison)?;
+        batch.iter().for_each(|record| println!("end {}", describe(record)));
+        Ok(())
+    };
+    consumer.run_batches(handler).await
+}
+
+async fn iterate(consumer: Consumer) -> Result<()> {
+    let mut records = consumer.records()?;
+    while let Some(record) = records.try_next().await? {
+        println!("end {}", describe(&record));
+    }
+    Ok(())
 }
 
 async fn transform(client: &Client, consumer: Consumer, to: &str, id: &str) -> Result<()> {

@@ -7,6 +7,7 @@ use futures_util::FutureExt;
 
 use super::Shared;
 use crate::error::chain;
+use crate::trace::Span;
 use crate::{BoxError, Received};
 
 /// The failure of a handler. `?` turns any error into one that is worth another attempt.
@@ -56,10 +57,29 @@ where
     F: Future<Output = Result<(), HandlerError>>,
 {
     let span = shared.connection.tracer.process(&shared.join.group, &record);
-    let caught = span.around(AssertUnwindSafe(async { handler(record).await }).catch_unwind()).await;
-    let result = caught.unwrap_or_else(|panic| {
+    traced(span, async { handler(record).await }).await
+}
+
+pub(super) async fn call_batch<F>(
+    shared: &Shared,
+    batch: Vec<Received>,
+    handler: impl Fn(Vec<Received>) -> F,
+) -> F::Output
+where
+    F: Future<Output = Result<(), HandlerError>>,
+{
+    let span = shared.connection.tracer.process_batch(&shared.join.group, &batch);
+    traced(span, async { handler(batch).await }).await
+}
+
+async fn traced(span: Span, work: impl Future<Output = Result<(), HandlerError>>) -> Result<(), HandlerError> {
+    span.around(catch(work)).await.inspect_err(|_| span.fail("PROCESSING_FAILED"))
+}
+
+/// Turns a panic into a failure.
+pub(super) async fn catch(work: impl Future<Output = Result<(), HandlerError>>) -> Result<(), HandlerError> {
+    AssertUnwindSafe(work).catch_unwind().await.unwrap_or_else(|panic| {
         let message = panic.downcast_ref::<String>().map(String::as_str).or(panic.downcast_ref::<&str>().copied());
         Err(format!("the handler panicked: {}", message.unwrap_or("no message")).into())
-    });
-    result.inspect_err(|_| span.fail("PROCESSING_FAILED"))
+    })
 }

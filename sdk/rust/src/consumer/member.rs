@@ -1,6 +1,6 @@
 //! The leases of a group's member: which record is next, and what to acknowledge. It never waits.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound::{Excluded, Unbounded};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -8,18 +8,20 @@ use std::time::{Duration, Instant};
 use prost::Message;
 use tokio::sync::oneshot;
 
+use super::lease::Lease;
+use super::rebalance::{PartitionId, Rebalance, Rebalances};
 use crate::call::Requests;
-use crate::proto::consume_request::{Ack, Enlist, Finished, Heartbeat, Join, Kind, Nack, Release};
-use crate::proto::{ConsumeRequest, Delivery, Problem, consume_response};
+use crate::proto::consume_request::{Enlist, Finished, Heartbeat, Join, Kind, Nack, Release};
+use crate::proto::{ConsumeRequest, Problem, consume_response};
 use crate::{Error, HandlerError, Received};
 
 const ACK_INTERVAL: Duration = Duration::from_millis(100);
 const MAX_REASON_CHARS: usize = 1000;
 
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
-struct PartitionId {
-    index: u32,
-    topic_id: Arc<str>,
+/// A partition has one task at a time.
+pub enum Task {
+    Job(Job),
+    Hook(PartitionId, Rebalance),
 }
 
 /// The right to handle the next records of a partition. It may outlive its lease, call and member id.
@@ -42,34 +44,24 @@ pub enum Outcome {
         count: usize,
         next_offset: i64,
     },
-    /// A transaction of several records has failed.
+    /// A transaction or batch of several records has failed.
     Aborted {
         count: usize,
     },
     /// Nothing has changed.
     Postponed,
+    /// The job has already been finished with another outcome.
+    Reported,
 }
 
-struct Lease {
-    topic: Arc<str>,
-    partition: PartitionId,
-    first_offset: i64,
-    first_attempt: u32,
-    deliveries: VecDeque<Delivery>,
-    /// The next record of the first delivery.
-    index: usize,
-    /// For each transaction, until the first delivery ends.
-    max_records: usize,
-    next_offset: i64,
-    acked_offset: i64,
-    acked_at: Instant,
-    revoked: bool,
-}
-
-impl Lease {
-    fn ack(&mut self, id: u64) -> Kind {
-        (self.acked_offset, self.acked_at) = (self.next_offset, Instant::now());
-        Kind::Ack(Ack { lease: id, next_offset: self.next_offset })
+impl Outcome {
+    /// Only a record that fails alone has used up an attempt.
+    pub fn failed(count: usize, error: HandlerError) -> Self {
+        if count == 1 {
+            return Self::Failed(error);
+        }
+        tracing::warn!("{count} records failed together, and are tried again in smaller parts: {error}");
+        Self::Aborted { count }
     }
 }
 
@@ -85,18 +77,6 @@ struct Call {
     enlisting: Option<oneshot::Sender<Option<Problem>>>,
 }
 
-/// Joins waiting deliveries, so that they can share a transaction. The first may be in a handler's hands.
-fn join(deliveries: &mut VecDeque<Delivery>, delivery: Delivery) {
-    const FULL_DELIVERY_RECORDS: usize = 1000;
-    match deliveries.iter_mut().skip(1).next_back() {
-        Some(last) if last.records.len() < FULL_DELIVERY_RECORDS => {
-            last.records.extend(delivery.records);
-            last.next_offset = delivery.next_offset;
-        }
-        _ => deliveries.push_back(delivery),
-    }
-}
-
 fn send(requests: &Option<Requests>, kind: Kind) {
     if let Some(requests) = requests {
         requests.send(ConsumeRequest { kind: Some(kind) }.encode_to_vec());
@@ -109,10 +89,16 @@ pub struct Member {
     call: Call,
     running_since: BTreeMap<PartitionId, Instant>,
     finished: BTreeMap<PartitionId, i64>,
+    /// `None` if the program has no hook.
+    rebalances: Option<Rebalances>,
     stopping: bool,
 }
 
 impl Member {
+    pub fn with_hooks() -> Self {
+        Self { rebalances: Some(Rebalances::default()), ..Self::default() }
+    }
+
     pub fn join(&self, options: &Join) -> ConsumeRequest {
         let finished = self.finished.iter().map(|(partition, &next_offset)| Finished {
             topic_id: partition.topic_id.to_string(),
@@ -127,6 +113,7 @@ impl Member {
         if *self.id != *id {
             self.id = id.into();
             self.finished.clear();
+            self.lose_all();
         }
         self.call.requests = Some(requests);
     }
@@ -139,6 +126,19 @@ impl Member {
 
     pub fn stop(&mut self) {
         self.stopping = true;
+        if let Some(rebalances) = &mut self.rebalances {
+            rebalances.revoke_all();
+        }
+    }
+
+    pub fn is_stopping(&self) -> bool {
+        self.stopping
+    }
+
+    pub fn lose_all(&mut self) {
+        if let Some(rebalances) = &mut self.rebalances {
+            rebalances.lose_all_but(&BTreeSet::new());
+        }
     }
 
     pub fn heartbeat(&mut self) {
@@ -159,8 +159,9 @@ impl Member {
         use consume_response::Kind::*;
         match response {
             Lease(lease) => self.add(lease),
-            Delivery(delivery) => self.update(delivery.lease, |lease| join(&mut lease.deliveries, delivery)),
-            Revoke(revoke) => self.update(revoke.lease, |lease| lease.revoked = true),
+            Delivery(delivery) => self.update(delivery.lease, |lease| lease.receive(delivery)),
+            Revoke(revoke) => self.revoke(revoke),
+            Assignment(assignment) => self.keep_only(assignment),
             Enlisted(enlisted) => {
                 if let Some(enlisting) = self.call.enlisting.take() {
                     let _ = enlisting.send(enlisted.problem);
@@ -172,21 +173,36 @@ impl Member {
     }
 
     fn add(&mut self, granted: consume_response::Lease) {
-        let lease = Lease {
-            topic: granted.topic.into(),
-            partition: PartitionId { index: granted.partition, topic_id: granted.topic_id.into() },
-            first_offset: granted.offset,
-            first_attempt: granted.attempt,
-            deliveries: VecDeque::new(),
-            index: 0,
-            max_records: usize::MAX,
-            next_offset: granted.offset,
-            acked_offset: granted.offset,
-            acked_at: Instant::now(),
-            revoked: false,
-        };
-        self.finished.insert(lease.partition.clone(), granted.offset);
-        self.call.leases.insert(granted.id, lease);
+        let (id, lease) = (granted.id, Lease::new(granted));
+        if let Some(rebalances) = self.rebalances.as_mut().filter(|_| !self.stopping) {
+            rebalances.assign(&lease.partition, &lease.topic);
+        }
+        self.finished.insert(lease.partition.clone(), lease.next_offset);
+        self.call.leases.insert(id, lease);
+    }
+
+    fn revoke(&mut self, revoke: consume_response::Revoke) {
+        if let (Some(rebalances), Some(lease)) = (&mut self.rebalances, self.call.leases.get(&revoke.lease))
+            && !revoke.keeps_partition
+        {
+            rebalances.revoke(&lease.partition);
+        }
+        self.update(revoke.lease, |lease| lease.revoked = true);
+    }
+
+    fn keep_only(&mut self, assignment: consume_response::Assignment) {
+        let kept = assignment.partitions.into_iter();
+        let kept = kept.map(|one| PartitionId { index: one.partition, topic_id: one.topic_id.into() }).collect();
+        if let Some(rebalances) = &mut self.rebalances {
+            rebalances.lose_all_but(&kept);
+        }
+        for id in self.leases_of(|partition| !kept.contains(partition)) {
+            self.update(id, |lease| lease.revoked = true);
+        }
+    }
+
+    fn leases_of(&self, matches: impl Fn(&PartitionId) -> bool) -> Vec<u64> {
+        self.call.leases.iter().filter(|(_, lease)| matches(&lease.partition)).map(|(&id, _)| id).collect()
     }
 
     /// Changes a lease. Unless its partition is busy, it then ends finished deliveries, and answers a revocation.
@@ -194,6 +210,7 @@ impl Member {
         let Call { leases, ready, requests, .. } = &mut self.call;
         let Some(lease) = leases.get_mut(&id) else { return };
         change(lease);
+        let hook_is_due = self.rebalances.as_ref().is_some_and(|rebalances| rebalances.is_due(&lease.partition));
         if self.running_since.contains_key(&lease.partition) {
             return;
         }
@@ -203,7 +220,9 @@ impl Member {
             self.finished.insert(lease.partition.clone(), lease.next_offset);
             send(requests, lease.ack(id));
         }
-        if lease.revoked {
+        if lease.revoked && hook_is_due {
+            ready.remove(&id);
+        } else if lease.revoked {
             send(requests, Kind::Release(Release { lease: id, next_offset: lease.next_offset }));
             self.finished.remove(&lease.partition);
             leases.remove(&id);
@@ -213,8 +232,18 @@ impl Member {
         }
     }
 
+    /// Hooks come first, so that no record of a partition starts while its hook is due.
+    pub fn next_task(&mut self) -> Option<Task> {
+        let is_idle = |partition: &PartitionId| !self.running_since.contains_key(partition);
+        let Some((partition, rebalance)) = self.rebalances.as_mut().and_then(|all| all.take(is_idle)) else {
+            return self.next_job().map(Task::Job);
+        };
+        self.running_since.insert(partition.clone(), Instant::now());
+        Some(Task::Hook(partition, rebalance))
+    }
+
     /// Serves the leases in turn, so that a busy partition can't starve the others.
-    pub fn next_job(&mut self) -> Option<Job> {
+    fn next_job(&mut self) -> Option<Job> {
         if self.stopping {
             return None;
         }
@@ -234,13 +263,15 @@ impl Member {
 
     /// Returns the job's record at `index` and the offset after it, if that record may start.
     pub fn record(&self, job: &Job, index: usize) -> Option<(Received, i64)> {
-        let lease = self.lease_of(job).filter(|lease| !lease.revoked && !self.stopping && index < lease.max_records)?;
-        let delivery = lease.deliveries.front()?;
-        let (record, rest) = delivery.records.get(lease.index + index..)?.split_first()?;
-        let attempt = if record.offset == lease.first_offset { lease.first_attempt } else { 1 };
-        let next_offset = if rest.is_empty() { delivery.next_offset } else { record.offset + 1 };
-        let received = Received::from_proto(&lease.topic, lease.partition.index, record.clone());
-        Some((Received { attempt, ..received }, next_offset))
+        self.lease_of(job).filter(|_| !self.stopping)?.record(index)
+    }
+
+    /// Returns up to `max_records` of the job's records, and the offset after them.
+    pub fn batch(&mut self, job: &Job, max_records: usize) -> Option<(Vec<Received>, i64)> {
+        self.lease_of(job)?;
+        self.call.leases.get_mut(&job.lease)?.gather(max_records);
+        let (batch, offsets): (_, Vec<_>) = (0..max_records).map_while(|index| self.record(job, index)).unzip();
+        Some((batch, *offsets.last()?))
     }
 
     /// The receiver fails if the job's call ends before the answer.
@@ -254,6 +285,9 @@ impl Member {
     }
 
     pub fn finish(&mut self, job: &Job, outcome: Outcome) {
+        if matches!(outcome, Outcome::Reported) {
+            return;
+        }
         self.running_since.remove(&job.partition);
         if let Outcome::Handled { next_offset } | Outcome::Committed { next_offset, .. } = outcome
             && job.member_id == self.id
@@ -266,10 +300,18 @@ impl Member {
         }
         if self.lease_of(job).is_none() {
             // A newer lease of the partition may have been waiting for this job.
-            let waiting = self.call.leases.iter().filter(|(_, lease)| lease.partition == job.partition);
-            for id in waiting.map(|(&id, _)| id).collect::<Vec<_>>() {
-                self.update(id, |_| {});
-            }
+            self.resume(&job.partition);
+        }
+    }
+
+    pub fn finish_hook(&mut self, partition: &PartitionId) {
+        self.running_since.remove(partition);
+        self.resume(partition);
+    }
+
+    fn resume(&mut self, partition: &PartitionId) {
+        for id in self.leases_of(|other| other == partition) {
+            self.update(id, |_| {});
         }
     }
 
@@ -279,7 +321,7 @@ impl Member {
             Outcome::Committed { count, next_offset } => self.advance(id, count, next_offset, Duration::ZERO),
             Outcome::Aborted { count } => self.update(id, |lease| lease.max_records = count / 2),
             Outcome::Failed(error) if !self.stopping => self.nack(id, &error),
-            Outcome::Failed(_) | Outcome::Postponed => self.update(id, |_| {}),
+            Outcome::Failed(_) | Outcome::Postponed | Outcome::Reported => self.update(id, |_| {}),
         }
     }
 

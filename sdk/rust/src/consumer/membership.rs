@@ -8,9 +8,9 @@ use tokio_util::sync::CancellationToken;
 
 use super::Shared;
 use crate::call::{Body, Responses};
-use crate::connection::Retry;
 use crate::proto::ConsumeRequest;
 use crate::proto::consume_response::Kind;
+use crate::retry::Retry;
 use crate::{Error, Result, lock};
 
 const JOIN_TIMEOUT: Duration = Duration::from_secs(10);
@@ -23,7 +23,7 @@ pub async fn run(shared: Arc<Shared>, leave: CancellationToken) -> Result<()> {
         let mut retry = shared.connection.retry();
         while let Err(error) = serve(&shared, &mut retry, &leave).await {
             lock(&shared.member).end_call();
-            retry.recover(error).await?;
+            retry.recover(error).await.inspect_err(|_| lock(&shared.member).lose_all())?;
         }
         Ok(())
     };
@@ -56,10 +56,10 @@ async fn serve(shared: &Shared, retry: &mut Retry, leave: &CancellationToken) ->
             response = timeout_at(heard_at + 3 * period, responses.require()) => {
                 if let Some(kind) = response.map_err(|_| silent(3 * period))??.kind {
                     lock(&shared.member).receive(kind);
-                    shared.delivered.notify_one();
+                    shared.changed.notify_one();
                 }
                 heard_at = Instant::now();
-                retry.reset();
+                retry.succeeded();
             }
         }
     }
@@ -81,6 +81,7 @@ async fn join(
         let response = timeout(JOIN_TIMEOUT, responses.require()).await.map_err(|_| silent(JOIN_TIMEOUT))??;
         if let Some(Kind::Joined(joined)) = response.kind {
             lock(&shared.member).joined(&joined.member_id, requests);
+            shared.changed.notify_one();
             return Ok((responses, Duration::from_millis(joined.heartbeat_ms.max(1).into())));
         }
     }

@@ -41,12 +41,15 @@ async fn transact<F>(
 where
     F: Future<Output = Result<(), HandlerError>>,
 {
+    let output = transaction.output.clone();
+    // A record that timed out is not the fault of the input.
+    let failed = |count, error| if output.has_timed_out() { Outcome::Postponed } else { Outcome::failed(count, error) };
     let began = Instant::now();
     let (mut count, mut reached) = (0, None);
     while began.elapsed() < BATCH_TIME {
         let Some((record, next_offset)) = lock(&shared.member).record(job, count) else { break };
         (count, reached) = (count + 1, Some(next_offset));
-        if let Err(error) = handler::call(shared, record, |record| handler(record, transaction.output.clone())).await {
+        if let Err(error) = handler::call(shared, record, |record| handler(record, output.clone())).await {
             return failed(count, error);
         }
     }
@@ -61,12 +64,4 @@ where
         Ok(()) => Outcome::Committed { count, next_offset },
         Err(error) => failed(count, error.into()),
     }
-}
-
-fn failed(count: usize, error: HandlerError) -> Outcome {
-    if count == 1 {
-        return Outcome::Failed(error);
-    }
-    tracing::warn!(count, "a transaction failed, and is retried with fewer records: {error}");
-    Outcome::Aborted { count }
 }

@@ -315,7 +315,7 @@ pub mod consume_request {
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct ConsumeResponse {
-    #[prost(oneof = "consume_response::Kind", tags = "1, 2, 3, 4, 5, 6")]
+    #[prost(oneof = "consume_response::Kind", tags = "1, 2, 3, 4, 5, 6, 7")]
     pub kind: ::core::option::Option<consume_response::Kind>,
 }
 /// Nested message and enum types in `ConsumeResponse`.
@@ -346,6 +346,23 @@ pub mod consume_response {
     pub struct Revoke {
         #[prost(uint64, tag = "1")]
         pub lease: u64,
+        #[prost(bool, tag = "2")]
+        pub keeps_partition: bool,
+    }
+    #[derive(Clone, PartialEq, ::prost::Message)]
+    pub struct Assignment {
+        #[prost(message, repeated, tag = "1")]
+        pub partitions: ::prost::alloc::vec::Vec<assignment::Partition>,
+    }
+    /// Nested message and enum types in `Assignment`.
+    pub mod assignment {
+        #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+        pub struct Partition {
+            #[prost(string, tag = "1")]
+            pub topic_id: ::prost::alloc::string::String,
+            #[prost(uint32, tag = "2")]
+            pub partition: u32,
+        }
     }
     #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
     pub struct Enlisted {
@@ -366,6 +383,8 @@ pub mod consume_response {
         Enlisted(Enlisted),
         #[prost(message, tag = "6")]
         Warning(super::Problem),
+        #[prost(message, tag = "7")]
+        Assignment(Assignment),
     }
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
@@ -747,6 +766,8 @@ pub struct DescribeClusterResponse {
     pub cluster_id: ::prost::alloc::string::String,
     #[prost(string, repeated, tag = "2")]
     pub brokers: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    #[prost(string, repeated, tag = "3")]
+    pub grpc_addresses: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
 }
 impl Method for SendRequest {
     type Response = SendResponse;

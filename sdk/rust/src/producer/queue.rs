@@ -3,13 +3,12 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
-use bytes::{Buf, BufMut, Bytes, BytesMut};
+use bytes::{BufMut, Bytes, BytesMut};
 use prost::Message;
 use tokio::sync::{Notify, oneshot, watch};
 use tokio::time::Instant;
 
 use super::{Report, runtime_ended};
-use crate::connection::WRITE_TIMEOUT;
 use crate::trace::Span;
 use crate::{Error, Place, Result, proto};
 
@@ -21,6 +20,7 @@ const RECORD_TAG: u8 = 3 << 3 | 2;
 
 /// A record without an answer.
 pub struct Pending {
+    pub deadline: Instant,
     pub size_bytes: u32,
     pub answer: oneshot::Sender<Result<Place>>,
     pub report: Report,
@@ -31,7 +31,6 @@ struct Waiting {
     pending: Pending,
     partition: Option<u32>,
     encoded_bytes: usize,
-    accepted_at: Instant,
 }
 
 /// The latest that the broker has reported.
@@ -56,9 +55,13 @@ pub struct Append {
     pub number: u64,
     /// An encoded `ProduceRequest`.
     pub request: Bytes,
-    pub records: Vec<Pending>,
+    /// The last of its `count` records. Those before them have timed out.
+    pub records: VecDeque<Pending>,
+    pub count: usize,
+    pub size_bytes: usize,
     /// No other append may be open beside this one.
     pub doubtful: bool,
+    /// That of its first record.
     pub deadline: Instant,
     /// The errors of the records that the broker leaves out, by index.
     pub refused: BTreeMap<usize, Error>,
@@ -110,12 +113,7 @@ impl Queue {
         self.size_bytes += pending.size_bytes;
         self.accepted += 1;
         let encoded_bytes = self.encoded.len() - position;
-        self.waiting.push_back(Waiting {
-            pending,
-            partition: record.partition,
-            encoded_bytes,
-            accepted_at: Instant::now(),
-        });
+        self.waiting.push_back(Waiting { pending, partition: record.partition, encoded_bytes });
         if size_before == 0 || (size_before < self.full_bytes && self.size_bytes >= self.full_bytes) {
             self.wake.notify_one();
         }
@@ -144,23 +142,38 @@ impl Queue {
         self.waiting.drain(..).map(|record| record.pending).collect()
     }
 
-    fn take(&mut self, count: usize, partition_count: u32) -> Append {
-        let deadline = self.waiting[0].accepted_at + WRITE_TIMEOUT;
+    pub fn deadline(&self) -> Option<Instant> {
+        self.waiting.front().map(|record| record.pending.deadline)
+    }
+
+    pub fn take_expired(&mut self, now: Instant) -> Vec<Pending> {
+        let count = self.waiting.iter().take_while(|record| record.pending.deadline <= now).count();
+        self.remove(count).0
+    }
+
+    /// Returns the first records, and their encoded form.
+    fn remove(&mut self, count: usize) -> (Vec<Pending>, BytesMut) {
         let mut encoded_bytes = 0;
         let records = self.waiting.drain(..count).map(|record| {
             encoded_bytes += record.encoded_bytes;
             self.size_bytes -= record.pending.size_bytes;
             record.pending
         });
-        let records = records.collect();
+        (records.collect(), self.encoded.split_to(encoded_bytes))
+    }
+
+    fn take(&mut self, count: usize, partition_count: u32) -> Append {
+        let size_before = self.size_bytes;
+        let (records, encoded) = self.remove(count);
+        let (deadline, size_bytes) = (records[0].deadline, (size_before - self.size_bytes) as usize);
         self.number += 1;
         let number = self.number;
         let head = proto::produce_request::Append { number, partition_count, ..Default::default() }.encode_to_vec();
         let mut prefix = vec![APPEND_TAG];
-        prost::encode_length_delimiter(head.len() + encoded_bytes, &mut prefix).expect("a Vec grows");
-        let request = [&prefix, &head, &self.encoded[..encoded_bytes]].concat().into();
-        self.encoded.advance(encoded_bytes);
-        Append { number, request, records, doubtful: false, deadline, refused: BTreeMap::new() }
+        prost::encode_length_delimiter(head.len() + encoded.len(), &mut prefix).expect("a Vec grows");
+        let request = [&prefix, &head, &encoded[..]].concat().into();
+        let (records, refused) = (records.into(), BTreeMap::new());
+        Append { number, request, records, count, size_bytes, doubtful: false, deadline, refused }
     }
 
     /// Completes when the records so far are answered.
@@ -185,13 +198,28 @@ mod tests {
     use crate::Record;
     use crate::trace::Tracer;
 
+    fn push(queue: &mut Queue, value: &'static str, deadline: Instant) {
+        let mut record = Record::new(value);
+        let span = Tracer::global().send("orders", &mut record);
+        let pending = Pending { deadline, size_bytes: 1, answer: oneshot::channel().0, report: Report::Caller, span };
+        queue.push(&record.into_proto().unwrap(), pending);
+    }
+
     #[test]
     fn the_time_in_the_queue_counts_towards_the_deadline() {
-        let mut queue = Queue::new(watch::channel(1).1, Arc::default());
-        let span = Tracer::global().send("orders", &mut Record::new("tea"));
-        let pending = Pending { size_bytes: 1, answer: oneshot::channel().0, report: Report::Caller, span };
-        queue.push(&proto::Record::default(), pending);
-        let latest = Instant::now() + WRITE_TIMEOUT;
-        assert!(queue.take(1, 1).deadline <= latest);
+        let (mut queue, deadline) = (Queue::new(watch::channel(1).1, Arc::default()), Instant::now());
+        push(&mut queue, "tea", deadline);
+        assert_eq!(queue.take(1, 1).deadline, deadline);
+    }
+
+    #[test]
+    fn an_expired_record_is_in_no_append() {
+        let (mut queue, now) = (Queue::new(watch::channel(2).1, Arc::default()), Instant::now());
+        push(&mut queue, "late", now);
+        push(&mut queue, "tea", now + std::time::Duration::from_secs(1));
+        assert_eq!(queue.take_expired(now).len(), 1);
+        let request = proto::ProduceRequest::decode(queue.take(1, 1).request).unwrap();
+        let Some(proto::produce_request::Kind::Append(append)) = request.kind else { panic!("{request:?}") };
+        assert_eq!(append.records, [Record::new("tea").into_proto().unwrap()]);
     }
 }

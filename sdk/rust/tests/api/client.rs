@@ -1,4 +1,4 @@
-use streambus::{Code, ErrorKind, Pem, Start};
+use streambus::{Code, Compression, ErrorKind, Pem, Start};
 
 use crate::*;
 
@@ -25,6 +25,13 @@ async fn explains_bad_options() -> Result<()> {
         (connect(builder().tls_ca(Pem::bytes("hello"))).await, "contains no CERTIFICATE"),
         (connect(builder().token("a\nb")).await, "not one line"),
         (connect(builder().token_with(async || Err("vault is down"))).await, "vault is down"),
+        (connect(builder().name("")).await, "name is \"\""),
+        (connect(builder().name("café")).await, "name is \"café\""),
+        (connect(builder().name("a".repeat(65))).await, "1 to 64"),
+        (connect(builder().connect_timeout(Duration::ZERO)).await, "connect_timeout is 0ns"),
+        (connect(builder().send_timeout(Duration::from_secs(301))).await, "send_timeout is 301s"),
+        (client.subscription(&topic).open_batches(0).await.err().unwrap(), "max_records is 0"),
+        (run(consumer(&client, &topic).max_batch_records(0)).await, "max_batch_records is 0"),
         (run(consumer(&client, &topic).concurrency(0)).await, "concurrency is 0"),
         (run(consumer(&client, &topic).attempts(0)).await, "attempts is 0"),
         (run(consumer(&client, &topic).session_timeout(Duration::MAX)).await, "session_timeout is 1844"),
@@ -64,7 +71,19 @@ async fn futures_can_be_spawned() -> Result<()> {
         let stopped = || consumer(&client, &topic).shutdown_on(async {});
         stopped().run(async |_| Ok(client.send(&topic, Record::new("")).await.map(drop)?)).await?;
         stopped().transform(producer, async |_, out| Ok(out.send(&topic, Record::new("")).await.map(drop)?)).await?;
+        stopped().on_rebalance(async |_| Ok(())).run_batches(async |_| Ok(())).await?;
+        stopped().records()?.close().await?;
         client.close().await
     });
     task.await.unwrap()
+}
+
+#[tokio::test]
+async fn compressed_records_come_back_unchanged() -> Result<()> {
+    let (_, topic) = setup(1).await?;
+    let client = Client::builder(server()).name("shop 1").compression(Compression::Gzip).connect().await?;
+    let value = "tea ".repeat(100_000);
+    client.send(&topic, Record::new(value.clone())).await?;
+    assert_eq!(all(client.subscription(&topic)).await?, [value]);
+    Ok(())
 }

@@ -1,7 +1,7 @@
 use std::cell::{Cell, RefCell};
 
-use streambus::{HandlerError, Start};
-use tokio::sync::Barrier;
+use streambus::{HandlerError, Rebalance, Start, TopicPartition};
+use tokio::sync::{Barrier, mpsc};
 use tokio_util::sync::CancellationToken;
 
 use crate::*;
@@ -85,5 +85,78 @@ async fn runs_as_many_handlers_as_allowed() -> Result<()> {
     };
     consumer(&client, &topic).concurrency(2).shutdown_on(stop.clone().cancelled_owned()).run(handler).await?;
     assert_eq!((peak.get(), begun.get()), (2, 6));
+    Ok(())
+}
+
+#[tokio::test]
+async fn a_failed_batch_shrinks_until_only_its_bad_record_fails() -> Result<()> {
+    let ((client, topic), (_, dead)) = (setup(1).await?, setup(1).await?);
+    fill(&client, &topic, 0, &["a", "b", "poison", "c", "d", "e"]).await?;
+    let (stop, seen) = (CancellationToken::new(), RefCell::new(Vec::new()));
+    let handler = async |batch: Vec<Received>| {
+        let values: String = batch.into_iter().map(text).collect();
+        seen.borrow_mut().push(values.clone());
+        if values.ends_with('e') {
+            stop.cancel();
+        }
+        if values.contains("poison") { Err("poison".into()) } else { Ok(()) }
+    };
+    let batches = consumer(&client, &topic).attempts(1).max_batch_records(4).dead_letters(&dead);
+    batches.shutdown_on(stop.clone().cancelled_owned()).run_batches(handler).await?;
+    assert_eq!(seen.take(), ["abpoisonc", "ab", "poisonc", "poison", "cde"]);
+    assert_eq!(all(client.subscription(dead)).await?, ["poison"]);
+    assert_eq!(committed(&client, &topic).await?, Some(6));
+    Ok(())
+}
+
+#[tokio::test]
+async fn a_loop_finishes_a_record_only_by_asking_for_the_next_or_committing() -> Result<()> {
+    let (client, topic) = setup(1).await?;
+    fill(&client, &topic, 0, &["a", "b", "c"]).await?;
+    let next = async |records: &mut streambus::Records| {
+        records.try_next().await.unwrap().map(|record| (record.offset, record.attempt)).unwrap()
+    };
+    let mut records = consumer(&client, &topic).records()?;
+    assert_eq!([next(&mut records).await, next(&mut records).await], [(0, 1), (1, 1)]);
+    drop(records);
+
+    let mut records = consumer(&client, &topic).records()?;
+    assert_eq!(next(&mut records).await.0, 1);
+    records.close().await?;
+    assert_eq!(committed(&client, &topic).await?, Some(1));
+
+    let mut records = consumer(&client, &topic).records()?;
+    assert_eq!(next(&mut records).await, (1, 1));
+    records.fail("try again");
+    assert_eq!(next(&mut records).await, (1, 2));
+    records.commit();
+    records.close().await?;
+    assert_eq!(committed(&client, &topic).await?, Some(2));
+    Ok(())
+}
+
+#[tokio::test]
+async fn hooks_surround_the_records_and_a_failed_one_stops_the_consumer() -> Result<()> {
+    let (client, topic) = setup(1).await?;
+    fill(&client, &topic, 0, &["a"]).await?;
+    let partition = TopicPartition { topic: topic.as_str().into(), partition: 0 };
+    let (events, mut seen) = mpsc::unbounded_channel();
+    let hooked = |fails: bool| {
+        let events = events.clone();
+        consumer(&client, &topic).on_rebalance(move |rebalance| {
+            events.send(rebalance).unwrap();
+            async move { if fails { Err("no state".into()) } else { Ok(()) } }
+        })
+    };
+    let error = hooked(true).run(async |_| Ok(())).await.unwrap_err();
+    assert!(error.to_string().contains("no state"), "{error}");
+    assert_eq!(seen.try_recv(), Ok(Rebalance::Assigned(partition.clone())));
+    assert_eq!(seen.try_recv(), Ok(Rebalance::Revoked(partition.clone())));
+
+    let mut records = hooked(false).records()?;
+    assert_eq!(records.try_next().await?.map(text).unwrap(), "a");
+    assert_eq!((seen.try_recv(), seen.len()), (Ok(Rebalance::Assigned(partition.clone())), 0));
+    records.close().await?;
+    assert_eq!((seen.try_recv(), seen.len()), (Ok(Rebalance::Revoked(partition)), 0));
     Ok(())
 }

@@ -2,6 +2,7 @@
 
 mod client;
 mod groups;
+mod outages;
 mod records;
 mod resources;
 #[cfg(feature = "opentelemetry")]

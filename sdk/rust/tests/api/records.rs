@@ -78,3 +78,18 @@ async fn subscribes_from_any_start() -> Result<()> {
     assert_eq!(live.try_next().await?.map(text).unwrap(), "new");
     Ok(())
 }
+
+#[tokio::test]
+async fn reads_batches_from_a_time() -> Result<()> {
+    let (client, topic) = setup(1).await?;
+    let at = |ms| UNIX_EPOCH + Duration::from_millis(ms);
+    let first_ms = SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_millis() as u64 - 9000;
+    for ms in first_ms..first_ms + 6 {
+        client.enqueue(&topic, Record::new("").timestamp(at(ms))).await?;
+    }
+    client.flush().await?;
+    let batches = client.subscription(&topic).start(Start::At(at(first_ms + 1))).until_end().open_batches(2).await?;
+    let offsets = batches.map_ok(|batch| batch.iter().map(|record| record.offset).collect::<Vec<_>>());
+    assert_eq!(offsets.try_collect::<Vec<_>>().await?, [vec![1, 2], vec![3, 4], vec![5]]);
+    Ok(())
+}
