@@ -3,6 +3,7 @@ package io.streambus;
 import java.util.List;
 import java.util.Locale;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
@@ -17,6 +18,14 @@ record Address(String scheme, String host, int port) {
     return Stream.of(servers.split(",", -1)).map(String::strip).map(Address::parse).toList();
   }
 
+  static Optional<Address> tryParse(String text) {
+    try {
+      return Optional.of(parse(text));
+    } catch (IllegalArgumentException e) {
+      return Optional.empty();
+    }
+  }
+
   private static Address parse(String text) {
     var match = FORM.matcher(text.toLowerCase(Locale.ROOT));
     Check.that(
@@ -27,6 +36,10 @@ record Address(String scheme, String host, int port) {
     int port = match.group(3) == null ? 10400 : Integer.parseInt(match.group(3));
     Check.between("The port of " + text, port, 1, 65535);
     return new Address(Objects.toString(match.group(1), ""), match.group(2), port);
+  }
+
+  Address withoutScheme() {
+    return new Address("", host, port);
   }
 
   boolean isLoopback() {

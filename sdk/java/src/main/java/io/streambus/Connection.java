@@ -1,103 +1,114 @@
 package io.streambus;
 
 import static java.util.concurrent.TimeUnit.MILLISECONDS;
-import static java.util.concurrent.TimeUnit.SECONDS;
 
-import io.grpc.ChannelCredentials;
-import io.grpc.ConnectivityState;
 import io.grpc.Deadline;
-import io.grpc.Grpc;
 import io.grpc.ManagedChannel;
 import io.grpc.MethodDescriptor;
-import io.grpc.TlsChannelCredentials;
-import java.util.ArrayList;
+import io.streambus.v1.AdminServiceGrpc;
+import io.streambus.v1.DescribeClusterRequest;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Supplier;
 
-/** The channels to all brokers, of which one is in use at a time. */
+/** What all parts of a client share: its brokers, its threads, and the work that is open. */
 final class Connection {
   static final String VERSION = "0.23.3";
   static final System.Logger LOG = System.getLogger("io.streambus");
 
+  private static final long LEARNED_CONNECT_MS = 5000;
+
+  /** The time limits. For connecting and sending, 0 means that the program has set none. */
+  record Timeouts(int connectMs, int sendMs, int deliveryMs, int callMs) {}
+
   /** Where an attempt goes. {@code moves} counts the changes of address before it. */
-  record Route(int moves, ManagedChannel channel, String token) {}
+  record Route(int moves, Address address, ManagedChannel channel, String token) {}
 
   final Workers workers = new Workers();
   final Tokens tokens;
   final Tracing tracing;
-  final int deliveryTimeoutMs;
-  final int callTimeoutMs;
+  final Timeouts timeouts;
+
+  /** Set from the warning about an outage until the next answer, so that all calls share one. */
+  final AtomicBoolean outage = new AtomicBoolean();
+
   final Set<GroupConsumer> consumers = ConcurrentHashMap.newKeySet();
   final Set<Feed<?, ?, ?>> feeds = ConcurrentHashMap.newKeySet();
 
-  private final List<ManagedChannel> channels = new ArrayList<>();
-  private final AtomicInteger moves = new AtomicInteger();
+  private final Channels channels;
+  private final Brokers brokers;
+  private volatile boolean discovers;
   private final Set<CompletableFuture<?>> unanswered = ConcurrentHashMap.newKeySet();
   private volatile boolean closing;
   private volatile boolean closed;
 
-  Connection(Tokens tokens, Tracing tracing, int deliveryTimeoutMs, int callTimeoutMs) {
+  Connection(
+      List<Address> addresses,
+      Channels channels,
+      Tokens tokens,
+      Tracing tracing,
+      Timeouts timeouts) {
+    this.channels = channels;
     this.tokens = tokens;
     this.tracing = tracing;
-    this.deliveryTimeoutMs = deliveryTimeoutMs;
-    this.callTimeoutMs = callTimeoutMs;
+    this.timeouts = timeouts;
+    brokers =
+        new Brokers(addresses, address -> channels.create(address, workers), channels::mayGetToken);
   }
 
   /** Finds the first broker that is serving. */
-  void open(List<Address> addresses, ChannelCredentials credentials) {
-    for (Address address : addresses) {
-      channels.add(
-          Grpc.newChannelBuilderForAddress(address.host(), address.port(), credentials)
-              .executor(workers)
-              .userAgent("streambus-java/" + VERSION)
-              .maxInboundMessageSize(17 << 20)
-              .keepAliveTime(10, SECONDS)
-              .keepAliveTimeout(5, SECONDS)
-              .keepAliveWithoutCalls(true)
-              .disableRetry()
-              .disableServiceConfigLookUp()
-              .build());
+  void open() {
+    try {
+      brokers.use(new BrokerSearch(this, brokers, channels.usesTls()).run(timeouts.connectMs()));
+    } catch (InterruptedException e) {
+      throw StreamBusException.interrupted(e);
     }
-    var causes = new StringBuilder("No broker is serving.");
-    StreamBusException last = null;
-    for (Address address : addresses) {
-      Route route = route();
-      last = Futures.await(Health.check(route, Deadline.after(callTimeoutMs, MILLISECONDS)));
-      if (last == null) {
-        return;
-      }
-      causes.append("\n  ").append(address).append(": ").append(last.getMessage());
-      moveOn(route);
-    }
-    String tls =
-        credentials instanceof TlsChannelCredentials
-            ? "The client used TLS, because of https://, a TLS option or a STREAMBUS_TLS variable."
-            : "If the broker uses TLS, begin the address with https://.";
-    throw new StreamBusException(
-        last.code(),
-        last.name(),
-        causes + "\n ",
-        "Use the broker's --grpc-port, which is usually 10400 rather than 9400. " + tls,
-        last.getCause());
+  }
+
+  /** Learns the other brokers, now and after each move. */
+  void startDiscovery() {
+    discovers = true;
+    discover(route());
   }
 
   Route route() {
-    int count = moves.get();
-    ManagedChannel channel = channels.get(Math.floorMod(count, channels.size()));
-    if (channel.getState(false) == ConnectivityState.TRANSIENT_FAILURE) {
-      // An idle channel connects at once. The library's own delay grows to two minutes.
-      channel.enterIdle();
-    }
-    return new Route(count, channel, tokens.current());
+    return brokers.route(tokens.current());
   }
 
   /** Moves to the next address, unless another call just did. */
   void moveOn(Route failed) {
-    moves.compareAndSet(failed.moves(), failed.moves() + 1);
+    if (brokers.moveOn(failed) && discovers && !closed) {
+      Route next = route();
+      discover(next);
+      workers.schedule(
+          LEARNED_CONNECT_MS,
+          () -> {
+            if (brokers.abandonIfConnecting(next)) {
+              moveOn(next);
+            }
+          });
+    }
+  }
+
+  Deadline callDeadline() {
+    return Deadline.after(timeouts.callMs(), MILLISECONDS);
+  }
+
+  /** Asks once. After a failure, or with an older broker, the known addresses stay. */
+  private void discover(Route route) {
+    new Call<>(route, AdminServiceGrpc.getDescribeClusterMethod(), callDeadline())
+        .unary(
+            DescribeClusterRequest.getDefaultInstance(),
+            Map.of(),
+            (cluster, error) -> {
+              if (error == null && cluster.getGrpcAddressesCount() > 0) {
+                brokers.learn(route.address(), cluster.getGrpcAddressesList());
+              }
+            });
   }
 
   /** Makes a call that is harmless to repeat. */
@@ -137,7 +148,7 @@ final class Connection {
       unanswered.forEach(work -> Futures.await(work.handle((result, error) -> null)));
     } finally {
       closed = true;
-      channels.forEach(ManagedChannel::shutdownNow);
+      brokers.close();
       workers.close();
     }
   }

@@ -8,13 +8,18 @@ import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletionException;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /** Configures a member of a consumer group. Get one from {@link StreamBus#consumer}. */
 public final class ConsumerBuilder {
+  private static final int RECORDS_PER_TURN = 1000;
+
   private final Connection connection;
   private final String group;
   private final Join.Builder join;
   private int concurrency = 1;
+  private int maxBatchSize = 500;
+  private @Nullable RebalanceListener listener;
 
   ConsumerBuilder(Connection connection, String group, List<String> topics) {
     Check.that(
@@ -41,6 +46,18 @@ public final class ConsumerBuilder {
   /** Sets how many handlers may run at once, each for another partition. The default is 1. */
   public ConsumerBuilder concurrency(int handlers) {
     concurrency = Check.atLeast("concurrency", handlers, 1);
+    return this;
+  }
+
+  /** Sets the most records that a {@link BatchHandler} gets at once. The default is 500. */
+  public ConsumerBuilder maxBatchSize(int records) {
+    maxBatchSize = Check.atLeast("maxBatchSize", records, 1);
+    return this;
+  }
+
+  /** Sets a listener for the partitions that this member gains and gives up. */
+  public ConsumerBuilder rebalanceListener(RebalanceListener listener) {
+    this.listener = requireNonNull(listener, "listener");
     return this;
   }
 
@@ -85,7 +102,7 @@ public final class ConsumerBuilder {
     return this;
   }
 
-  /** Sets how long a handler may take for one record. The default is 5 minutes. */
+  /** Sets how long a handler may take for one record or batch. The default is 5 minutes. */
   public ConsumerBuilder progressTimeout(Duration timeout) {
     join.setProgressTimeoutMs(Check.millis("progressTimeout", timeout));
     return this;
@@ -105,7 +122,33 @@ public final class ConsumerBuilder {
   /** Consumes in the background. The handler gets each record at least once. */
   public GroupConsumer start(RecordHandler handler) {
     requireNonNull(handler, "handler");
-    return launch(turn -> handle(turn, handler));
+    return launch(RECORDS_PER_TURN, turn -> handle(turn, handler));
+  }
+
+  /** Consumes like {@link #run}, in batches. */
+  public void runBatches(BatchHandler handler) {
+    try (var consumer = startBatches(handler)) {
+      consumer.await();
+    }
+  }
+
+  /**
+   * Consumes in the background. A batch has the records that are waiting, and waits for no more.
+   */
+  public GroupConsumer startBatches(BatchHandler handler) {
+    requireNonNull(handler, "handler");
+    int maxCount = maxBatchSize;
+    return launch(maxCount, turn -> handleBatch(turn, maxCount, handler));
+  }
+
+  /** Joins the group, and returns its records for a plain loop. */
+  public GroupReader open() {
+    Check.that(
+        concurrency == 1,
+        "concurrency is "
+            + concurrency
+            + "; a loop needs 1, so use start() or open several readers");
+    return new GroupReader(connection, group, member(new Member.Work(1, 1, null)));
   }
 
   /** Consumes in the background, and commits the handler's writes together with the offsets. */
@@ -117,12 +160,18 @@ public final class ConsumerBuilder {
             + concurrency
             + "; a transform needs 1, so start several with ids of their own");
     transactions.checkUsable();
-    return launch(turn -> transact(turn, transactions, handler));
+    return launch(RECORDS_PER_TURN, turn -> transact(turn, transactions, handler));
   }
 
-  private GroupConsumer launch(Consumer<Turn> processor) {
-    return new GroupConsumer(
-        connection, group, new Member(join.build(), concurrency, processor, connection.workers));
+  private GroupConsumer launch(int recordsPerTurn, Consumer<Turn> processor) {
+    Member member = member(new Member.Work(concurrency, recordsPerTurn, processor));
+    var consumer = new GroupConsumer(connection, group, member, () -> {});
+    consumer.start();
+    return consumer;
+  }
+
+  private Member member(Member.Work work) {
+    return new Member(join.build(), work, new Hooks(listener), connection.workers);
   }
 
   private void handle(Turn turn, RecordHandler handler) {
@@ -133,6 +182,23 @@ public final class ConsumerBuilder {
       }
     } catch (Throwable handlerError) {
       turn.fail(handlerError);
+    }
+  }
+
+  private void handleBatch(Turn turn, int maxCount, BatchHandler handler) {
+    List<ReceivedRecord> records = turn.nextBatch(maxCount);
+    if (records.isEmpty()) {
+      return;
+    }
+    try {
+      connection.tracing.processBatch(group, records, handler);
+      turn.finish();
+    } catch (Throwable e) {
+      turn.fail(e);
+      if (records.size() > 1) {
+        String batch = "A batch of " + records.size() + " records from " + records.get(0);
+        Connection.LOG.log(WARNING, batch + " failed, and is tried in smaller parts: " + e);
+      }
     }
   }
 

@@ -2,17 +2,27 @@ package io.streambus;
 
 import static java.util.concurrent.TimeUnit.NANOSECONDS;
 
+import com.google.protobuf.MessageLite;
 import io.grpc.MethodDescriptor;
 import java.util.ArrayDeque;
 import java.util.Collection;
 import java.util.Deque;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** A streaming call that is read on demand, and resumes after a break. One thread reads it. */
 abstract class Feed<Q, R, T> {
+  /** Lets small responses gather for a batch. One more response may exceed it. */
+  private static final int READ_AHEAD_BYTES = 256 << 10;
+
+  /** An event that is a response. Unlike the end of a call, it never throws. */
+  private interface Arrival extends Runnable {}
+
   private final Connection connection;
   private final MethodDescriptor<Q, R> method;
   private final String label;
@@ -21,6 +31,7 @@ abstract class Feed<Q, R, T> {
   /** What has happened to the call. The reading thread runs these, so it alone owns the state. */
   private final BlockingQueue<Runnable> events = new LinkedBlockingQueue<>();
 
+  private final AtomicLong unreadBytes = new AtomicLong();
   private final Deque<T> items = new ArrayDeque<>();
   private @Nullable Call<Q, R> call;
   private @Nullable StreamBusException failure;
@@ -69,6 +80,14 @@ abstract class Feed<Q, R, T> {
     return items.remove();
   }
 
+  /** Takes the items that have arrived, of which there must be one. */
+  final List<T> take(int maxCount) {
+    while (items.size() < maxCount && events.peek() instanceof Arrival) {
+      events.remove().run();
+    }
+    return Stream.generate(items::remove).limit(Math.min(maxCount, items.size())).toList();
+  }
+
   final boolean hasEnded() {
     return ended;
   }
@@ -99,18 +118,36 @@ abstract class Feed<Q, R, T> {
   private synchronized void connect() {
     if (!ended) {
       connection.feeds.add(this);
-      call = new Call<>(connection.route(), method, null);
+      var next = new Call<>(connection.route(), method, null);
+      call = next;
       call.start(
           request(),
           Map.of(),
-          response -> events.add(() -> receive(response)),
+          response -> arrive(next, response),
           error -> events.add(() -> callEnded(error)));
       call.halfClose();
     }
   }
 
+  /** Runs on a worker. */
+  private void arrive(Call<Q, R> source, R response) {
+    int sizeBytes = 64 + ((MessageLite) response).getSerializedSize();
+    boolean full = unreadBytes.addAndGet(sizeBytes) >= READ_AHEAD_BYTES;
+    Arrival arrival =
+        () -> {
+          unreadBytes.addAndGet(-sizeBytes);
+          if (full) {
+            source.requestNext();
+          }
+          receive(response);
+        };
+    events.add(arrival);
+    if (!full) {
+      source.requestNext();
+    }
+  }
+
   private void receive(R response) {
-    call.requestNext();
     boolean news = accept(response, items);
     answered |= news;
     // A call that only starts and breaks must not shorten the pause.
@@ -130,7 +167,7 @@ abstract class Feed<Q, R, T> {
       failure = error;
       throw error.copy();
     }
-    retry.log(label, error);
+    retry.warn(label, call.route, error);
     connection.workers.schedule(retry.nextDelayMs(), () -> events.add(this::connect));
   }
 }

@@ -9,18 +9,30 @@ import org.jspecify.annotations.Nullable;
 public final class GroupConsumer implements AutoCloseable {
   private final Connection connection;
   private final Member member;
+  private final Runnable onStop;
   private final String label;
+  private final Thread thread;
   private final CompletableFuture<Void> done = new CompletableFuture<>();
 
-  GroupConsumer(Connection connection, String group, Member member) {
+  /** {@code onStop} runs on each thread that asks the consumer to stop. */
+  GroupConsumer(Connection connection, String group, Member member, Runnable onStop) {
     this.connection = connection;
     this.member = member;
+    this.onStop = onStop;
     label = "The consumer of group " + group;
+    thread = new Thread(this::run, "streambus-consumer-" + group);
+    thread.setDaemon(false);
+  }
+
+  void start() {
     connection.checkOpen();
     connection.consumers.add(this);
-    var thread = new Thread(this::run, "streambus-consumer-" + group);
-    thread.setDaemon(false);
     thread.start();
+  }
+
+  void startAsDaemon() {
+    thread.setDaemon(true);
+    start();
   }
 
   /** Returns a future that completes when the consumer has stopped, or fails with its error. */
@@ -51,6 +63,7 @@ public final class GroupConsumer implements AutoCloseable {
 
   void stop() {
     member.stop(null);
+    onStop.run();
   }
 
   boolean isInHandler() {
@@ -90,7 +103,7 @@ public final class GroupConsumer implements AutoCloseable {
             label + " couldn't commit, so its last records may come again: " + error.getMessage());
         return null;
       }
-      retry.log(label, error);
+      retry.warn(label, route, error);
       Thread.sleep(retry.nextDelayMs());
     }
   }

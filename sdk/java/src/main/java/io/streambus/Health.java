@@ -27,12 +27,17 @@ final class Health {
 
   private Health() {}
 
+  /** Shortens a deadline, so that a silent broker leaves time for the others. */
+  static Deadline limit(Deadline deadline) {
+    return deadline.minimum(Deadline.after(10, SECONDS));
+  }
+
   /** Completes with the problem, or with null if the broker is serving. */
   static CompletableFuture<@Nullable StreamBusException> check(
       Connection.Route route, Deadline deadline) {
     var problem = new CompletableFuture<@Nullable StreamBusException>();
-    var anonymous = new Connection.Route(route.moves(), route.channel(), "");
-    new Call<>(anonymous, CHECK, deadline.minimum(Deadline.after(10, SECONDS)))
+    var anonymous = new Connection.Route(route.moves(), route.address(), route.channel(), "");
+    new Call<>(anonymous, CHECK, deadline)
         .unary(
             Empty.getDefaultInstance(),
             Map.of(),

@@ -7,15 +7,15 @@ import io.streambus.v1.ConsumeRequest.Nack;
 import io.streambus.v1.ConsumeRequest.Release;
 import io.streambus.v1.ConsumeResponse;
 import io.streambus.v1.Delivery;
+import io.streambus.v1.Record;
 import java.util.ArrayDeque;
 import java.util.Deque;
+import java.util.List;
 import java.util.Map;
 
 /** The right to read one partition over one call. The member's monitor guards it. */
 final class Lease {
   record Partition(String topicId, int index) {}
-
-  private static final int FULL_DELIVERY_RECORDS = 1000;
 
   final ConsumeResponse.Lease grant;
   final Partition partition;
@@ -24,10 +24,14 @@ final class Lease {
   /** How many records of the first delivery are finished. */
   int finishedCount;
 
-  /** The most records that a turn hands out. Failed transactions lower it. */
+  /** The most records that a turn hands out. Failed batches and transactions lower it. */
   int maxRecords = Integer.MAX_VALUE;
 
+  /** Set once no more records may start. */
   boolean revoked;
+
+  /** Set if the partition goes to another member after the Release. */
+  boolean handsOver;
 
   private final Call<ConsumeRequest, ?> call;
   private final Map<Partition, Long> finished;
@@ -42,11 +46,14 @@ final class Lease {
     nextOffset = grant.getOffset();
   }
 
-  /** Joins waiting deliveries, so that they can share a transaction. */
-  Delivery nextDelivery() {
-    if (finishedCount == 0 && deliveries.size() > 1) {
-      Delivery.Builder joined = deliveries.remove().toBuilder();
-      while (!deliveries.isEmpty() && joined.getRecordsCount() < FULL_DELIVERY_RECORDS) {
+  /** Joins waiting deliveries, so that they can share a batch or a transaction. */
+  Delivery nextDelivery(int wantedCount) {
+    List<Record> records = deliveries.getFirst().getRecordsList();
+    if (deliveries.size() > 1 && records.size() - finishedCount < wantedCount) {
+      Delivery.Builder joined = deliveries.remove().toBuilder().clearRecords();
+      joined.addAllRecords(records.subList(finishedCount, records.size()));
+      finishedCount = 0;
+      while (!deliveries.isEmpty() && joined.getRecordsCount() < wantedCount) {
         joined.mergeFrom(deliveries.remove());
       }
       deliveries.addFirst(joined.build());

@@ -1,12 +1,13 @@
 package io.streambus;
 
+import static java.util.concurrent.TimeUnit.NANOSECONDS;
+
 import io.streambus.v1.ConsumeRequest;
 import io.streambus.v1.ConsumeRequest.Heartbeat;
 import io.streambus.v1.ConsumeRequest.Join;
 import io.streambus.v1.ConsumeResponse;
 import java.util.HashMap;
 import java.util.HashSet;
-import java.util.Iterator;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
@@ -14,13 +15,20 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
 import java.util.function.Consumer;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /** Keeps the leases of a group member across calls, and gives them turns in rotation. */
 final class Member {
+  /**
+   * How the program takes records. An exception from {@code processor} ends the consumer. Without a
+   * processor, the program calls {@link #take}.
+   */
+  record Work(int concurrency, int recordsPerTurn, @Nullable Consumer<Turn> processor) {}
+
   private final Join join;
-  private final int concurrency;
-  private final Consumer<Turn> processor;
+  private final Work work;
+  private final Hooks hooks;
   private final Executor workers;
   private final Map<Long, Lease> leases = new HashMap<>();
   private final Set<Lease> ready = new LinkedHashSet<>();
@@ -29,14 +37,14 @@ final class Member {
   private final Set<Thread> handlerThreads = ConcurrentHashMap.newKeySet();
   private Map<Lease.Partition, Long> finished = new HashMap<>();
   private String id = "";
+  private Hooks.@Nullable Hook runningHook;
   private boolean stopping;
   private @Nullable Throwable failure;
 
-  /** An exception from {@code processor} ends the consumer. */
-  Member(Join join, int concurrency, Consumer<Turn> processor, Executor workers) {
+  Member(Join join, Work work, Hooks hooks, Executor workers) {
     this.join = join;
-    this.concurrency = concurrency;
-    this.processor = processor;
+    this.work = work;
+    this.hooks = hooks;
     this.workers = workers;
   }
 
@@ -59,13 +67,22 @@ final class Member {
           id = response.getJoined().getMemberId();
           // Handlers of the former member may still write to the old map.
           finished = new HashMap<>();
+          loseAllBut(Set.of());
         }
       }
-      case LEASE ->
-          leases.put(response.getLease().getId(), new Lease(response.getLease(), call, finished));
+      case ASSIGNMENT ->
+          loseAllBut(
+              response.getAssignment().getPartitionsList().stream()
+                  .map(held -> new Lease.Partition(held.getTopicId(), held.getPartition()))
+                  .collect(Collectors.toSet()));
+      case LEASE -> {
+        var lease = new Lease(response.getLease(), call, finished);
+        leases.put(lease.grant.getId(), lease);
+        hooks.leased(lease);
+      }
       case DELIVERY -> {
         Lease lease = leases.get(response.getDelivery().getLease());
-        if (lease != null) {
+        if (lease != null && !lease.revoked) {
           lease.deliveries.add(response.getDelivery());
           ready.add(lease);
         }
@@ -73,7 +90,8 @@ final class Member {
       case REVOKE -> {
         Lease lease = leases.get(response.getRevoke().getLease());
         if (lease != null) {
-          lease.revoked = true;
+          halt(lease);
+          lease.handsOver |= !response.getRevoke().getKeepsPartition();
           revoked.add(lease);
         }
       }
@@ -96,6 +114,11 @@ final class Member {
   synchronized void heartbeat(Call<ConsumeRequest, ?> call) {
     leases.values().forEach(Lease::ack);
     int busyMs = running.values().stream().mapToInt(Turn::busyMs).max().orElse(0);
+    if (runningHook != null) {
+      busyMs =
+          Math.max(
+              busyMs, (int) NANOSECONDS.toMillis(System.nanoTime() - runningHook.startNanos()));
+    }
     call.send(
         ConsumeRequest.newBuilder().setHeartbeat(Heartbeat.newBuilder().setBusyMs(busyMs)).build());
   }
@@ -111,6 +134,7 @@ final class Member {
     leases.remove(lease.grant.getId());
     ready.remove(lease);
     revoked.remove(lease);
+    hooks.leaseEnded(lease);
   }
 
   synchronized boolean isActive(Lease lease) {
@@ -122,11 +146,31 @@ final class Member {
     if (failure == null) {
       failure = cause;
     }
-    notifyAll();
+    if (cause != null) {
+      hooks.loseAllBut(Set.of());
+    }
+    dispatch();
+  }
+
+  synchronized boolean isStopping() {
+    return stopping;
   }
 
   synchronized boolean hasStopped() {
-    return stopping && running.isEmpty();
+    return stopping && running.isEmpty() && runningHook == null && hooks.isEmpty();
+  }
+
+  /** Returns a turn for this thread, or null after the time or a stop. Pass it to {@link #end}. */
+  synchronized @Nullable Turn take(long timeoutNanos) throws InterruptedException {
+    long startNanos = System.nanoTime();
+    while (true) {
+      Turn turn = nextTurn();
+      long remainingNanos = timeoutNanos - (System.nanoTime() - startNanos);
+      if (turn != null || stopping || remainingNanos <= 0) {
+        return turn;
+      }
+      NANOSECONDS.timedWait(this, remainingNanos);
+    }
   }
 
   /** Waits for the last handler, and returns the error that stopped the member, if any. */
@@ -145,51 +189,101 @@ final class Member {
     return leases.get(lease.grant.getId()) == lease;
   }
 
+  private void loseAllBut(Set<Lease.Partition> held) {
+    hooks.loseAllBut(held);
+    finished.keySet().retainAll(held);
+    leases.values().stream().filter(lease -> !held.contains(lease.partition)).forEach(this::halt);
+  }
+
+  /** Starts no more records of the lease. */
+  private void halt(Lease lease) {
+    lease.revoked = true;
+    ready.remove(lease);
+    hooks.leaseEnded(lease);
+  }
+
+  private boolean isIdle(Lease.Partition partition) {
+    return !running.containsKey(partition)
+        && (runningHook == null || !runningHook.partition().equals(partition));
+  }
+
+  private boolean hasCapacity() {
+    return running.size() + (runningHook == null ? 0 : 1) < work.concurrency();
+  }
+
   private void dispatch() {
     for (Lease lease : List.copyOf(revoked)) {
-      if (!running.containsKey(lease.partition)) {
+      if (isIdle(lease.partition) && !hooks.delaysRelease(lease)) {
         lease.release();
         drop(lease);
       }
     }
-    Iterator<Lease> candidates = ready.iterator();
-    while (!stopping && running.size() < concurrency && candidates.hasNext()) {
-      Lease lease = candidates.next();
-      if (!running.containsKey(lease.partition)) {
-        candidates.remove();
-        var turn = new Turn(this, lease);
-        running.put(lease.partition, turn);
-        workers.execute(() -> work(turn));
+    if (runningHook == null && hasCapacity()) {
+      runningHook = hooks.next(revoked, stopping, this::isIdle);
+      if (runningHook != null) {
+        execute(runningHook.call(), this::endHook);
       }
     }
-  }
-
-  private void work(Turn turn) {
-    handlerThreads.add(Thread.currentThread());
-    try {
-      processor.accept(turn);
-    } catch (Throwable e) {
-      stop(e);
-    } finally {
-      handlerThreads.remove(Thread.currentThread());
-      end(turn);
+    if (work.processor() != null) {
+      for (Turn turn = nextTurn(); turn != null; turn = nextTurn()) {
+        start(turn);
+      }
+    }
+    if (stopping || work.processor() == null) {
+      notifyAll();
     }
   }
 
-  private synchronized void end(Turn turn) {
+  private @Nullable Turn nextTurn() {
+    if (stopping || !hasCapacity()) {
+      return null;
+    }
+    for (Lease lease : ready) {
+      if (isIdle(lease.partition) && !hooks.delaysRecords(lease)) {
+        ready.remove(lease);
+        var turn = new Turn(this, lease, work.recordsPerTurn());
+        running.put(lease.partition, turn);
+        return turn;
+      }
+    }
+    return null;
+  }
+
+  private void start(Turn turn) {
+    execute(() -> work.processor().accept(turn), () -> end(turn));
+  }
+
+  private void execute(Task task, Runnable then) {
+    workers.execute(
+        () -> {
+          handlerThreads.add(Thread.currentThread());
+          try {
+            task.run();
+          } catch (Throwable e) {
+            stop(e);
+          } finally {
+            handlerThreads.remove(Thread.currentThread());
+            then.run();
+          }
+        });
+  }
+
+  private synchronized void endHook() {
+    runningHook = null;
+    dispatch();
+  }
+
+  synchronized void end(Turn turn) {
     Lease lease = turn.lease;
     running.remove(lease.partition);
     ready.remove(lease);
     if (holds(lease)) {
       turn.end();
       lease.ack();
-      if (!lease.deliveries.isEmpty()) {
+      if (!lease.revoked && !lease.deliveries.isEmpty()) {
         ready.add(lease);
       }
     }
     dispatch();
-    if (stopping) {
-      notifyAll();
-    }
   }
 }

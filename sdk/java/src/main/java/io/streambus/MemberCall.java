@@ -68,7 +68,7 @@ final class MemberCall {
         heartbeatMs = response.getJoined().getHeartbeatMs();
         nextHeartbeat = Deadline.after(0, SECONDS);
         member.notifyAll();
-      } else {
+      } else if (!response.hasAssignment()) {
         retry.reset();
       }
       if (heartbeatMs > 0) {

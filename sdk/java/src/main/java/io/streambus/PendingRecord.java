@@ -1,5 +1,7 @@
 package io.streambus;
 
+import static java.util.concurrent.TimeUnit.MILLISECONDS;
+
 import io.opentelemetry.api.trace.Span;
 import io.streambus.v1.Record;
 import java.util.concurrent.CompletableFuture;
@@ -9,6 +11,10 @@ import org.jspecify.annotations.Nullable;
 final class PendingRecord {
   final Record record;
   final long sizeBytes;
+
+  /** The send timeout, or 0 for none. */
+  final int timeoutMs;
+
   final long createdNanos = System.nanoTime();
   final @Nullable CompletableFuture<Receipt> future;
   private final @Nullable Span span;
@@ -16,7 +22,18 @@ final class PendingRecord {
   /** Set if the broker leaves this record out of its append. */
   @Nullable StreamBusException refusal;
 
-  PendingRecord(Record record, @Nullable CompletableFuture<Receipt> future, @Nullable Span span) {
+  /** Counts the records of one {@link TopicProducer}. */
+  long sequence;
+
+  /** Set if the program got a timeout while the record stays in its append. */
+  boolean abandoned;
+
+  PendingRecord(
+      Record record,
+      int timeoutMs,
+      @Nullable CompletableFuture<Receipt> future,
+      @Nullable Span span) {
+    this.timeoutMs = timeoutMs;
     this.record = record;
     this.future = future;
     this.span = span;
@@ -28,8 +45,18 @@ final class PendingRecord {
     sizeBytes = size;
   }
 
+  /** Returns the time until the send timeout, which is negative after it. */
+  long remainingNanos(long nowNanos) {
+    return timeoutMs == 0 || abandoned
+        ? Long.MAX_VALUE
+        : MILLISECONDS.toNanos(timeoutMs) - (nowNanos - createdNanos);
+  }
+
   /** Ends a record whose append was stored. */
   void complete(Receipt receipt) {
+    if (abandoned) {
+      return;
+    }
     if (refusal != null) {
       fail(refusal);
       return;

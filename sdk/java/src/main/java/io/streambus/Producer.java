@@ -2,6 +2,8 @@ package io.streambus;
 
 import static java.lang.System.Logger.Level.WARNING;
 import static java.util.Objects.requireNonNull;
+import static java.util.concurrent.TimeUnit.MILLISECONDS;
+import static java.util.concurrent.TimeUnit.NANOSECONDS;
 
 import io.grpc.Status;
 import io.opentelemetry.api.trace.Span;
@@ -21,6 +23,7 @@ final class Producer implements AutoCloseable {
 
   private final Connection connection;
   private final String transactionProducer;
+  private final int sendTimeoutMs;
   private final Map<String, TopicProducer> topics = new HashMap<>();
   private long unansweredBytes;
   private @Nullable StreamBusException unreported;
@@ -30,17 +33,29 @@ final class Producer implements AutoCloseable {
   Producer(Connection connection, String transactionProducer) {
     this.connection = connection;
     this.transactionProducer = transactionProducer;
+    // A transaction can't end while one of its appends is open.
+    sendTimeoutMs = isTransactional() ? 0 : connection.timeouts.sendMs();
   }
 
   CompletableFuture<Receipt> send(String topic, NewRecord record) {
+    return send(topic, record, sendTimeoutMs);
+  }
+
+  CompletableFuture<Receipt> send(String topic, NewRecord record, int timeoutMs) {
     var future = new CompletableFuture<Receipt>();
-    write(topic, record, future);
+    write(topic, record, timeoutMs, future);
     return future;
   }
 
-  void write(String topic, NewRecord record, @Nullable CompletableFuture<Receipt> future) {
+  void write(String topic, NewRecord record) {
+    write(topic, record, sendTimeoutMs, null);
+  }
+
+  private void write(
+      String topic, NewRecord record, int timeoutMs, @Nullable CompletableFuture<Receipt> future) {
     Span span = connection.tracing.startSend(requireNonNull(topic, "topic"));
-    var pending = new PendingRecord(connection.tracing.inject(span, record.wire), future, span);
+    var pending =
+        new PendingRecord(connection.tracing.inject(span, record.wire), timeoutMs, future, span);
     try {
       accept(topic, pending);
     } catch (StreamBusException e) {
@@ -56,7 +71,14 @@ final class Producer implements AutoCloseable {
   private synchronized void accept(String topic, PendingRecord pending)
       throws InterruptedException {
     while (unansweredBytes >= MAX_UNANSWERED_BYTES && !closed) {
-      wait();
+      long now = System.nanoTime();
+      long deliveryNanos =
+          MILLISECONDS.toNanos(connection.timeouts.deliveryMs()) - (now - pending.createdNanos);
+      long remainingNanos = Math.min(deliveryNanos, pending.remainingNanos(now));
+      if (remainingNanos <= 0) {
+        throw StreamBusException.timedOutBeforeSending(null);
+      }
+      NANOSECONDS.timedWait(this, remainingNanos);
     }
     if (closed) {
       throw new IllegalStateException(
@@ -66,11 +88,12 @@ final class Producer implements AutoCloseable {
     }
     if (pending.sizeBytes > MAX_RECORD_BYTES) {
       throw new StreamBusException(
-          Status.Code.INVALID_ARGUMENT,
-          "MESSAGE_TOO_LARGE",
-          "The record has " + pending.sizeBytes + " bytes, and the limit is 16 MiB.",
-          "Split it, or store it elsewhere and send a reference.",
-          null);
+              Status.Code.INVALID_ARGUMENT,
+              "MESSAGE_TOO_LARGE",
+              "The record has " + pending.sizeBytes + " bytes, and the limit is 16 MiB.",
+              "Split it, or store it elsewhere and send a reference.",
+              null)
+          .notStored();
     }
     if (isTransactional() && unreported != null) {
       throw unreported;

@@ -4,12 +4,14 @@ import static java.lang.System.Logger.Level.WARNING;
 
 import io.grpc.Status;
 import java.util.concurrent.ThreadLocalRandom;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 
 /** Decides whether and when an operation gets another attempt. */
 final class Retry {
   private final Connection connection;
   private final AtomicInteger failures = new AtomicInteger();
+  private final AtomicBoolean warned = new AtomicBoolean();
 
   Retry(Connection connection) {
     this.connection = connection;
@@ -32,10 +34,14 @@ final class Retry {
     }
   }
 
-  /** Logs the first failure of a series, and then about two a minute. */
-  void log(String who, StreamBusException error) {
-    if (failures.get() % 32 == 0) {
-      Connection.LOG.log(WARNING, who + " is reconnecting after " + error.getMessage());
+  /** Logs the first retry of an outage, unless another operation has. Hold no lock. */
+  void warn(String who, Connection.Route failed, StreamBusException error) {
+    if (error.code() == Status.Code.UNAVAILABLE
+        && !warned.getAndSet(true)
+        && !connection.outage.getAndSet(true)) {
+      Connection.LOG.log(
+          WARNING,
+          who + " failed at " + failed.address() + ", and is retrying: " + error.getMessage());
     }
   }
 
@@ -44,7 +50,10 @@ final class Retry {
     return delayMs - ThreadLocalRandom.current().nextLong(delayMs / 4);
   }
 
+  /** Notes an answer, which ends the outage. */
   void reset() {
+    warned.set(false);
+    connection.outage.set(false);
     failures.set(0);
   }
 }

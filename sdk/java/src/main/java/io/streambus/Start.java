@@ -1,6 +1,7 @@
 package io.streambus;
 
 import io.streambus.v1.Offsets;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.Map;
 
@@ -25,6 +26,12 @@ public final class Start {
   /** Begins at the first record of this time or later. */
   public static Start at(Instant time) {
     return of(Instant.ofEpochMilli(Check.epochMillis("time", time)).toString());
+  }
+
+  /** Begins at the first record that is at most this old, by the broker's clock. */
+  public static Start ago(Duration age) {
+    return of(
+        "-" + Check.between("age", age, Duration.ZERO, Duration.ofDays(36_500)).toMillis() + "ms");
   }
 
   /** Begins as {@code from} does in the HTTP API: {@code -15m}, {@code -10} or a resume token. */

@@ -51,13 +51,18 @@ public final class StreamBus implements AutoCloseable {
     return producer.send(topic, record);
   }
 
+  /** Sends a record with a {@linkplain StreamBusBuilder#sendTimeout timeout} of its own. */
+  public CompletableFuture<Receipt> send(String topic, NewRecord record, Duration timeout) {
+    return producer.send(topic, record, Check.millis("timeout", timeout));
+  }
+
   /** Sends a record like {@link #send}. If it fails, {@link #flush} or {@link #close} throws. */
   public void write(String topic, NewRecord record) {
-    producer.write(topic, record, null);
+    producer.write(topic, record);
   }
 
   /**
-   * Waits for the answers to all records so far.
+   * Waits until all records so far are answered, or have timed out.
    *
    * @throws StreamBusException the first failure of a {@link #write} since the last flush
    */

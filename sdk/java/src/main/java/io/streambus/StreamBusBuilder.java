@@ -20,11 +20,41 @@ public final class StreamBusBuilder {
   private @Nullable Path certificate = pathFrom("STREAMBUS_TLS_CERT");
   private @Nullable Path key = pathFrom("STREAMBUS_TLS_KEY");
   private @Nullable OpenTelemetry telemetry;
+  private String name = "";
+  private Compression compression = Compression.NONE;
+  private boolean discovery = true;
+  private int connectTimeoutMs;
+  private int sendTimeoutMs;
   private int deliveryTimeoutMs = 120_000;
   private int callTimeoutMs = 30_000;
 
   StreamBusBuilder(String servers) {
     addresses = Address.parseAll(servers);
+  }
+
+  /** Sets the name that the console shows for this client: 1 to 64 printable ASCII characters. */
+  public StreamBusBuilder name(String name) {
+    Check.that(
+        name.matches("[ -~]{1,64}") && !name.isBlank(),
+        "name is \"" + name + "\"; use 1 to 64 printable ASCII characters");
+    // HTTP/2 forbids spaces at the ends of a header.
+    this.name = name.strip();
+    return this;
+  }
+
+  /** Sets the compression of requests and responses. The default is none. */
+  public StreamBusBuilder compression(Compression compression) {
+    this.compression = requireNonNull(compression, "compression");
+    return this;
+  }
+
+  /**
+   * Sets whether the client learns the addresses of the other brokers, as it does by default. Turn
+   * it off behind a proxy or a load balancer.
+   */
+  public StreamBusBuilder discovery(boolean enabled) {
+    discovery = enabled;
+    return this;
   }
 
   /** Sets the token. The default is the variable {@code STREAMBUS_TOKEN}. */
@@ -63,6 +93,23 @@ public final class StreamBusBuilder {
     return this;
   }
 
+  /** Limits {@link #connect} for all addresses together. By default, each gets ten seconds. */
+  public StreamBusBuilder connectTimeout(Duration timeout) {
+    connectTimeoutMs = Check.millis("connectTimeout", timeout);
+    return this;
+  }
+
+  /**
+   * Limits how long a send or a write waits for buffer space and for its answer. It then fails with
+   * {@code REQUEST_TIMED_OUT}; see {@link StreamBusException#mayBeStored}. A record that was sent
+   * is still retried, so that no later one overtakes it. By default, and in transactions, only
+   * {@link #deliveryTimeout} applies.
+   */
+  public StreamBusBuilder sendTimeout(Duration timeout) {
+    sendTimeoutMs = Check.millis("sendTimeout", timeout);
+    return this;
+  }
+
   /** Sets how long records and commits are retried: two minutes by default, and four at most. */
   public StreamBusBuilder deliveryTimeout(Duration timeout) {
     // A partition may forget a producer after five minutes, and would then store a retry twice.
@@ -98,12 +145,18 @@ public final class StreamBusBuilder {
             + " STREAMBUS_TLS variables");
     var credentials =
         tls ? Pem.credentials(ca, certificate, key) : InsecureChannelCredentials.create();
-    var remote = addresses.stream().filter(address -> !address.isLoopback()).findFirst();
-    var tokens = new Tokens(token, tls || allowInsecureToken ? null : remote.orElse(null));
+    var channels = new Channels(credentials, allowInsecureToken, name, compression);
+    var exposed = addresses.stream().filter(address -> !channels.mayGetToken(address)).findFirst();
+    var tokens = new Tokens(token, exposed.orElse(null));
     var tracing = new Tracing(telemetry == null ? Tracing.global() : telemetry);
-    var connection = new Connection(tokens, tracing, deliveryTimeoutMs, callTimeoutMs);
+    var timeouts =
+        new Connection.Timeouts(connectTimeoutMs, sendTimeoutMs, deliveryTimeoutMs, callTimeoutMs);
+    var connection = new Connection(addresses, channels, tokens, tracing, timeouts);
     try {
-      connection.open(addresses, credentials);
+      connection.open();
+      if (discovery) {
+        connection.startDiscovery();
+      }
     } catch (RuntimeException e) {
       connection.close();
       throw e;

@@ -19,6 +19,7 @@ public final class StreamBusException extends RuntimeException {
   private final String name;
   private final String remedy;
   private final boolean safeToRepeat;
+  private boolean notStored;
 
   StreamBusException(
       Status.Code code, String name, String what, String remedy, @Nullable Throwable cause) {
@@ -54,6 +55,21 @@ public final class StreamBusException extends RuntimeException {
     return remedy;
   }
 
+  /**
+   * Returns whether the record of a failed send may be stored all the same, now or later. If not,
+   * sending it again can't cause a duplicate. For other calls it is always true.
+   */
+  public boolean mayBeStored() {
+    return !notStored;
+  }
+
+  /** Returns the same error for a record that is certainly not stored. */
+  StreamBusException notStored() {
+    StreamBusException copy = copy();
+    copy.notStored = true;
+    return copy;
+  }
+
   boolean safeToRepeat() {
     return safeToRepeat;
   }
@@ -68,7 +84,9 @@ public final class StreamBusException extends RuntimeException {
 
   /** Returns the same error with the stack trace of this thread. */
   StreamBusException copy() {
-    return new StreamBusException(code, name, getMessage(), remedy, getCause(), safeToRepeat);
+    var copy = new StreamBusException(code, name, getMessage(), remedy, getCause(), safeToRepeat);
+    copy.notStored = notStored;
+    return copy;
   }
 
   static StreamBusException of(Status status, Metadata trailers) {
@@ -139,6 +157,25 @@ public final class StreamBusException extends RuntimeException {
         "No answer came in time.",
         "Check the broker. A write may have succeeded.",
         cause);
+  }
+
+  static StreamBusException timedOutAfterSending(@Nullable Throwable cause) {
+    return new StreamBusException(
+        Status.Code.DEADLINE_EXCEEDED,
+        "REQUEST_TIMED_OUT",
+        "No answer came in time, and the record may still be stored.",
+        "Check the broker. Sending the record again may store it twice.",
+        cause);
+  }
+
+  static StreamBusException timedOutBeforeSending(@Nullable Throwable cause) {
+    return new StreamBusException(
+            Status.Code.DEADLINE_EXCEEDED,
+            "REQUEST_TIMED_OUT",
+            "The record couldn't be sent in time, and was not stored.",
+            "Check the broker, and send the record again.",
+            cause)
+        .notStored();
   }
 
   /** Also restores the thread's interrupt flag. */

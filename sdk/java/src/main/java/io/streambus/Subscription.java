@@ -4,6 +4,7 @@ import static java.util.concurrent.TimeUnit.NANOSECONDS;
 
 import java.time.Duration;
 import java.util.Iterator;
+import java.util.List;
 import java.util.NoSuchElementException;
 import java.util.Optional;
 import java.util.Spliterator;
@@ -31,6 +32,15 @@ public final class Subscription<T> implements Iterable<T>, AutoCloseable {
     return feed.await(Math.max(0, NANOSECONDS.convert(timeout)))
         ? Optional.of(feed.take())
         : Optional.empty();
+  }
+
+  /**
+   * Waits for one item, and returns it with those that have already arrived, up to {@code
+   * maxItems}. The list is empty if the time runs out or the subscription has ended.
+   */
+  public List<T> pollBatch(int maxItems, Duration timeout) {
+    Check.atLeast("maxItems", maxItems, 1);
+    return feed.await(Math.max(0, NANOSECONDS.convert(timeout))) ? feed.take(maxItems) : List.of();
   }
 
   /** Returns whether no more items will come. */

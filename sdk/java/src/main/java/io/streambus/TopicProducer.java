@@ -1,6 +1,9 @@
 package io.streambus;
 
+import static io.streambus.StreamBusException.timedOutAfterSending;
+import static io.streambus.StreamBusException.timedOutBeforeSending;
 import static java.util.concurrent.TimeUnit.MILLISECONDS;
+import static java.util.concurrent.TimeUnit.NANOSECONDS;
 import static java.util.concurrent.TimeUnit.SECONDS;
 
 import io.grpc.Status;
@@ -16,6 +19,8 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.function.IntConsumer;
+import java.util.function.Predicate;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -25,6 +30,7 @@ final class TopicProducer {
   private static final int MAX_OPEN_APPENDS = 5;
   private static final int FULL_BYTES = 256 << 10;
   private static final long TICK_MS = 500;
+  private static final long MIN_EXPIRY_PAUSE_MS = 20;
   private static final long IDLE_NANOS = SECONDS.toNanos(30);
 
   private record Append(ProduceRequest request, List<PendingRecord> records, boolean doubtful) {}
@@ -56,8 +62,10 @@ final class TopicProducer {
   private int maxAppendBytes = FULL_BYTES;
   private long waitingBytes;
   private long addedCount;
-  private long answeredCount;
   private long answeredNanos;
+
+  /** When {@link #expire} runs next, if it is scheduled. One timer serves all records. */
+  private @Nullable Long expiryNanos;
 
   TopicProducer(Producer owner, Connection connection, String topic, String producer) {
     this.owner = owner;
@@ -72,7 +80,10 @@ final class TopicProducer {
   void add(PendingRecord pending) {
     waiting.add(pending);
     waitingBytes += pending.sizeBytes;
-    addedCount++;
+    pending.sequence = addedCount++;
+    if (pending.timeoutMs != 0) {
+      expireAt(pending.createdNanos + MILLISECONDS.toNanos(pending.timeoutMs));
+    }
     if (call == null) {
       connect();
     }
@@ -81,7 +92,7 @@ final class TopicProducer {
 
   /** Completes when the futures of all records that were added so far have. */
   CompletableFuture<Void> flush() {
-    if (answeredCount == addedCount) {
+    if (settledCount() == addedCount) {
       return completed;
     }
     flushes.add(new Flush(addedCount, new CompletableFuture<>()));
@@ -91,7 +102,7 @@ final class TopicProducer {
   void close() {
     closed = true;
     opened = false;
-    if (answeredCount < addedCount) {
+    if (!isIdle()) {
       fail(StreamBusException.unavailable("The client closed before the answer came.", null));
     } else if (call != null) {
       call.halfClose();
@@ -99,10 +110,26 @@ final class TopicProducer {
     }
   }
 
+  private boolean isIdle() {
+    return open.isEmpty() && waiting.isEmpty();
+  }
+
+  /** Returns how many records, from the first on, have their outcome. */
+  private long settledCount() {
+    for (Append append : open) {
+      for (PendingRecord pending : append.records()) {
+        if (!pending.abandoned) {
+          return pending.sequence;
+        }
+      }
+    }
+    return waiting.isEmpty() ? addedCount : waiting.getFirst().sequence;
+  }
+
   /** Opens a call if there is something to send. */
   private void connect() {
     call = null;
-    if (answeredCount == addedCount) {
+    if (isIdle()) {
       return;
     }
     var next = new Call<>(connection.route(), RecordServiceGrpc.getProduceMethod(), null);
@@ -145,8 +172,9 @@ final class TopicProducer {
       lastError = null;
       Places places = response.getAppended().getPlaces();
       List<PendingRecord> records = open.remove().records();
-      answer(
-          records,
+      owner.release(records);
+      settle(
+          records.size(),
           i -> records.get(i).complete(new Receipt(places.getPartitions(i), places.getOffsets(i))));
     }
     sendWhile(1);
@@ -160,9 +188,12 @@ final class TopicProducer {
     open.addFirst(new Append(request.build(), oldest.records(), oldest.doubtful()));
     for (var refusal : resend.getRefusalsList()) {
       PendingRecord pending = oldest.records().get(refusal.getIndex());
-      var error = StreamBusException.of(Status.Code.INVALID_ARGUMENT, refusal.getProblem());
+      var error =
+          StreamBusException.of(Status.Code.INVALID_ARGUMENT, refusal.getProblem()).notStored();
       pending.refusal = error;
-      owner.report(topic, List.of(pending), error);
+      if (!pending.abandoned) {
+        owner.report(topic, List.of(pending), error);
+      }
     }
   }
 
@@ -209,25 +240,40 @@ final class TopicProducer {
     }
     if (!retry.prepare(source.route, error)) {
       ifCurrent(source, () -> fail(error));
-    } else if (ifCurrent(source, () -> opened = false)) {
-      retry.log("The producer of " + topic, error);
+    } else if (pause(source)) {
       connection.workers.schedule(retry.nextDelayMs(), () -> ifCurrent(source, this::connect));
+      retry.warn("The producer of " + topic, source.route, error);
+    }
+  }
+
+  /** Returns whether the broken call has left anything to retry. */
+  private boolean pause(Call<?, ?> source) {
+    synchronized (owner) {
+      if (source == call) {
+        opened = false;
+        call = isIdle() ? null : call;
+      }
+      return source == call;
     }
   }
 
   private void fail(StreamBusException error) {
-    var records = new ArrayList<PendingRecord>();
-    open.forEach(append -> records.addAll(append.records()));
+    fail(error, error.notStored());
+  }
+
+  private void fail(StreamBusException ifSent, StreamBusException ifWaiting) {
+    var sent = new ArrayList<>(openRecords().toList());
     open.clear();
+    owner.release(sent);
+    sent.removeIf(pending -> pending.abandoned);
+    var unsent = new ArrayList<PendingRecord>();
     if (!opened || owner.isTransactional()) {
-      records.addAll(waiting);
+      unsent.addAll(waiting);
       waiting.clear();
       waitingBytes = 0;
+      owner.release(unsent);
     }
-    if (!records.isEmpty()) {
-      owner.report(topic, records, error);
-      answer(records, i -> records.get(i).fail(error));
-    }
+    failRecords(sent, ifSent, unsent, ifWaiting);
     // A transaction keeps its producer, or later records would be stored outside it.
     if (!owner.isTransactional()) {
       identity.clearProducer().clearMarks();
@@ -238,16 +284,77 @@ final class TopicProducer {
     connect();
   }
 
-  private void answer(List<PendingRecord> records, IntConsumer complete) {
-    owner.release(records);
-    answeredCount += records.size();
+  private void failRecords(
+      List<PendingRecord> sent,
+      StreamBusException ifSent,
+      List<PendingRecord> unsent,
+      StreamBusException ifWaiting) {
+    if (!sent.isEmpty()) {
+      owner.report(topic, sent, ifSent);
+    }
+    if (!unsent.isEmpty()) {
+      owner.report(topic, unsent, ifWaiting);
+    }
+    settle(
+        sent.size() + unsent.size(),
+        i -> {
+          if (i < sent.size()) {
+            sent.get(i).fail(ifSent);
+          } else {
+            unsent.get(i - sent.size()).fail(ifWaiting);
+          }
+        });
+  }
+
+  /** Completes the futures of some records on a worker, and then the flushes that are due. */
+  private void settle(int count, IntConsumer complete) {
     answeredNanos = System.nanoTime();
-    completed =
-        CompletableFuture.allOf(
-            completed, connection.workers.completeAll(records.size(), complete));
-    while (!flushes.isEmpty() && flushes.getFirst().recordCount() <= answeredCount) {
+    completed = CompletableFuture.allOf(completed, connection.workers.completeAll(count, complete));
+    while (!flushes.isEmpty() && flushes.getFirst().recordCount() <= settledCount()) {
       var unused = completed.thenApply(flushes.remove().done()::complete);
     }
+  }
+
+  private void expireAt(long dueNanos) {
+    if (expiryNanos == null || dueNanos - expiryNanos < 0) {
+      expiryNanos = dueNanos;
+      long delayMs = NANOSECONDS.toMillis(dueNanos - System.nanoTime()) + 1;
+      connection.workers.schedule(Math.max(MIN_EXPIRY_PAUSE_MS, delayMs), () -> expire(dueNanos));
+    }
+  }
+
+  /**
+   * Fails the records whose send timeout has passed. One that was sent stays in its append and is
+   * still retried. Otherwise the broker could store it after a later record.
+   */
+  private void expire(long dueNanos) {
+    synchronized (owner) {
+      if (expiryNanos == null || expiryNanos != dueNanos) {
+        return;
+      }
+      expiryNanos = null;
+      long now = System.nanoTime();
+      Predicate<PendingRecord> late = pending -> pending.remainingNanos(now) <= 0;
+      var sent = openRecords().filter(late).toList();
+      var unsent = waiting.stream().filter(late).toList();
+      if (!sent.isEmpty() || !unsent.isEmpty()) {
+        sent.forEach(pending -> pending.abandoned = true);
+        waiting.removeIf(late);
+        unsent.forEach(pending -> waitingBytes -= pending.sizeBytes);
+        owner.release(unsent);
+        failRecords(
+            sent, timedOutAfterSending(lastError), unsent, timedOutBeforeSending(lastError));
+      }
+      Stream.concat(openRecords(), waiting.stream())
+          .mapToLong(pending -> pending.remainingNanos(now))
+          .filter(nanos -> nanos != Long.MAX_VALUE)
+          .min()
+          .ifPresent(nanos -> expireAt(now + nanos));
+    }
+  }
+
+  private Stream<PendingRecord> openRecords() {
+    return open.stream().flatMap(append -> append.records().stream());
   }
 
   private void tick() {
@@ -258,8 +365,8 @@ final class TopicProducer {
       long now = System.nanoTime();
       PendingRecord oldest = open.isEmpty() ? waiting.peek() : open.getFirst().records().get(0);
       if (oldest != null) {
-        if (now - oldest.createdNanos > MILLISECONDS.toNanos(connection.deliveryTimeoutMs)) {
-          fail(StreamBusException.timedOut(lastError));
+        if (now - oldest.createdNanos > MILLISECONDS.toNanos(connection.timeouts.deliveryMs())) {
+          fail(timedOutAfterSending(lastError), timedOutBeforeSending(lastError));
         }
       } else if (now - answeredNanos > IDLE_NANOS
           && completed.isDone()

@@ -15,6 +15,7 @@ import io.opentelemetry.context.propagation.TextMapGetter;
 import io.opentelemetry.context.propagation.TextMapPropagator;
 import io.streambus.v1.Record;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
@@ -84,23 +85,47 @@ final class Tracing {
     span.setAttribute("error.type", type).setStatus(StatusCode.ERROR).end();
   }
 
-  @SuppressWarnings("try") // The scope only has to be closed.
   void process(String group, ReceivedRecord record, RecordHandler handler) throws Exception {
     if (tracer == null) {
       handler.handle(record);
       return;
     }
     Context parent = propagator.extract(Context.root(), record, HEADERS);
-    Span span =
-        span("process", record.topic())
-            .setSpanKind(SpanKind.CONSUMER)
-            .setParent(parent)
-            .setAttribute(PARTITION, Integer.toString(record.partition()))
-            .setAttribute(OFFSET, record.offset())
-            .setAttribute("messaging.consumer.group.name", group)
-            .startSpan();
+    run(
+        processSpan(group, record).setAttribute(OFFSET, record.offset()),
+        parent,
+        () -> handler.handle(record));
+  }
+
+  /** A batch has no single parent, so its span links to the span of each record. */
+  void processBatch(String group, List<ReceivedRecord> records, BatchHandler handler)
+      throws Exception {
+    if (tracer == null) {
+      handler.handle(records);
+      return;
+    }
+    SpanBuilder span =
+        processSpan(group, records.get(0))
+            .setAttribute("messaging.batch.message_count", records.size());
+    for (ReceivedRecord record : records) {
+      Context sent = propagator.extract(Context.root(), record, HEADERS);
+      span.addLink(Span.fromContext(sent).getSpanContext());
+    }
+    run(span, Context.root(), () -> handler.handle(records));
+  }
+
+  private SpanBuilder processSpan(String group, ReceivedRecord record) {
+    return span("process", record.topic())
+        .setSpanKind(SpanKind.CONSUMER)
+        .setAttribute(PARTITION, Integer.toString(record.partition()))
+        .setAttribute("messaging.consumer.group.name", group);
+  }
+
+  @SuppressWarnings("try") // The scope only has to be closed.
+  private static void run(SpanBuilder builder, Context parent, Task task) throws Exception {
+    Span span = builder.setParent(parent).startSpan();
     try (Scope scope = parent.with(span).makeCurrent()) {
-      handler.handle(record);
+      task.run();
     } catch (Throwable e) {
       fail(span, Futures.unwrap(e));
       throw e;

@@ -12,7 +12,7 @@ public final class Transaction {
 
   /** Adds a record. Readers see it after the commit. */
   public void write(String topic, NewRecord record) {
-    producer.write(topic, record, null);
+    producer.write(topic, record);
   }
 
   /** Adds a record, and reports its place. The future completes before the commit. */

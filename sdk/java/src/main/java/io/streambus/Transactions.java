@@ -120,7 +120,7 @@ public final class Transactions {
 
   private void commit() {
     try {
-      end(EndTransactionRequest.newBuilder().setCommit(true), connection.deliveryTimeoutMs);
+      end(EndTransactionRequest.newBuilder().setCommit(true), connection.timeouts.deliveryMs());
     } catch (StreamBusException e) {
       if (e.isNamed("PRODUCER_FENCED")) {
         fatal = e;
@@ -139,7 +139,7 @@ public final class Transactions {
 
   private void abort(Throwable reason) {
     try {
-      end(EndTransactionRequest.newBuilder().setCommit(false), connection.callTimeoutMs);
+      end(EndTransactionRequest.newBuilder().setCommit(false), connection.timeouts.callMs());
     } catch (StreamBusException e) {
       needsInit = true;
       finishIfFenced(e);

@@ -6,7 +6,9 @@ import static java.util.concurrent.TimeUnit.NANOSECONDS;
 
 import io.streambus.v1.Delivery;
 import io.streambus.v1.Record;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /** Hands one worker the records of one delivery for up to 100 ms. Then other partitions follow. */
@@ -25,10 +27,10 @@ final class Turn {
   private final int firstIndex;
   private int nextIndex;
 
-  Turn(Member member, Lease lease) {
+  Turn(Member member, Lease lease, int wantedCount) {
     this.member = member;
     this.lease = lease;
-    delivery = lease.nextDelivery();
+    delivery = lease.nextDelivery(wantedCount);
     firstIndex = lease.finishedCount;
     nextIndex = firstIndex;
   }
@@ -38,16 +40,27 @@ final class Turn {
     synchronized (member) {
       long now = System.nanoTime();
       boolean late = nextIndex > firstIndex && now - startNanos >= MAX_NANOS;
-      if (late
-          || nextIndex == delivery.getRecordsCount()
-          || unfinishedCount() >= lease.maxRecords
-          || lease.revoked
-          || !member.isActive(lease)) {
+      if (late || availableCount() == 0) {
         return null;
       }
       busyNanos = now;
       return received(nextIndex++);
     }
+  }
+
+  /** Returns the waiting records, which may be none. */
+  List<ReceivedRecord> nextBatch(int maxCount) {
+    synchronized (member) {
+      int fromIndex = nextIndex;
+      nextIndex += Math.min(maxCount, availableCount());
+      return IntStream.range(fromIndex, nextIndex).mapToObj(this::received).toList();
+    }
+  }
+
+  private int availableCount() {
+    return lease.revoked || !member.isActive(lease)
+        ? 0
+        : Math.min(delivery.getRecordsCount() - nextIndex, lease.maxRecords - unfinishedCount());
   }
 
   int unfinishedCount() {

@@ -25,7 +25,7 @@ final class UnaryCall<Q, R> {
     this.method = method;
     this.request = request;
     retry = new Retry(connection);
-    deadline = Deadline.after(connection.callTimeoutMs, MILLISECONDS);
+    deadline = connection.callDeadline();
   }
 
   UnaryCall<Q, R> atMostOnce() {
@@ -55,7 +55,7 @@ final class UnaryCall<Q, R> {
       return;
     }
     var unused =
-        Health.check(route, deadline)
+        Health.check(route, Health.limit(deadline))
             .thenAccept(
                 problem -> {
                   if (problem == null) {
@@ -72,6 +72,9 @@ final class UnaryCall<Q, R> {
             request,
             metadata,
             (answer, error) -> {
+              if (error == null || !error.isOutage()) {
+                connection.outage.set(false);
+              }
               if (error == null) {
                 result.complete(answer);
               } else if (repeatable || error.safeToRepeat()) {
@@ -94,6 +97,7 @@ final class UnaryCall<Q, R> {
   private void retryOrFail(Connection.Route route, StreamBusException error) {
     long delayMs = retry.nextDelayMs();
     if (retry.prepare(route, error) && delayMs < deadline.timeRemaining(MILLISECONDS)) {
+      retry.warn("The call " + method.getBareMethodName(), route, error);
       connection.workers.schedule(delayMs, this::attempt);
     } else {
       result.completeExceptionally(error);

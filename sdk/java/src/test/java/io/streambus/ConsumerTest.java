@@ -97,6 +97,38 @@ class ConsumerTest extends BrokerFixture {
   }
 
   @Test
+  void halvesAFailingBatchUntilTheRecordIsAlone() {
+    String topic = topic(1, numbers(20).toArray(String[]::new));
+    String dead = topic(1);
+    var sizes = new CopyOnWriteArrayList<Integer>();
+    var finished = new CopyOnWriteArrayList<String>();
+    try (var reader = StreamBus.connect(SERVER)) {
+      Runnable stop = reader::close;
+      reader
+          .consumer(group, topic)
+          .maxBatchSize(8)
+          .attempts(1)
+          .deadLetters(dead)
+          .runBatches(
+              records -> {
+                var texts = records.stream().map(ReceivedRecord::text).toList();
+                sizes.add(texts.size());
+                if (texts.contains("0")) {
+                  throw new IOException("bad");
+                }
+                finished.addAll(texts);
+                if (texts.contains("19")) {
+                  stop.run();
+                }
+              });
+    }
+    assertEquals(List.of(8, 4, 2, 1, 8, 8, 3), sizes);
+    assertEquals(numbers(20).subList(1, 20), finished);
+    assertEquals(List.of("0"), texts(dead));
+    assertEquals(20, committed(topic));
+  }
+
+  @Test
   void reportsFinalErrors() {
     assertFails("INVALID_GROUP_ID", () -> client.consumer("", topic(1)).run(record -> {}));
   }
@@ -121,12 +153,19 @@ class ConsumerTest extends BrokerFixture {
           .start(record -> active.complete(Span.current().getSpanContext().getSpanId()));
       active.get();
     }
+    var batched = new CompletableFuture<Void>();
+    try (var traced = StreamBus.builder(SERVER).openTelemetry(telemetry).connect()) {
+      traced.consumer(unique(), topic).startBatches(records -> batched.complete(null));
+      batched.get();
+    }
     var send = exporter.getFinishedSpanItems().get(0);
     var process = exporter.getFinishedSpanItems().get(1);
     assertEquals("send " + topic, send.getName());
     assertEquals(0, send.getAttributes().get(AttributeKey.longKey("messaging.streambus.offset")));
     assertEquals(send.getSpanId(), process.getParentSpanId());
     assertEquals(active.get(), process.getSpanId());
+    var batch = exporter.getFinishedSpanItems().get(2);
+    assertEquals(send.getSpanId(), batch.getLinks().get(0).getSpanContext().getSpanId());
     assertNull(new Tracing(Tracing.global()).startSend(topic));
   }
 }

@@ -50,9 +50,17 @@ class InputTest {
   }
 
   @Test
+  void refusesNames() {
+    for (String name : List.of("", " ", "é", "a\nb", "a".repeat(65))) {
+      assertRefused("name is \"" + name, () -> StreamBus.builder("localhost").name(name));
+    }
+  }
+
+  @Test
   void refusesNumbersThatWouldWrap() {
     assertRefused("partition is -1", () -> NewRecord.of("a").withPartition(-1));
     assertRefused("timestamp is", () -> NewRecord.of("a").withTimestamp(Instant.MAX));
+    assertRefused("age is PT-1S", () -> Start.ago(Duration.ofSeconds(-1)));
     assertRefused("offset is -2", () -> Start.offsets(Map.of(0, -2L)));
     assertRefused(
         "is PT1200H", () -> StreamBus.builder("localhost").callTimeout(Duration.ofDays(50)));

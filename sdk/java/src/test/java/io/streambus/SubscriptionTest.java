@@ -2,7 +2,9 @@ package io.streambus;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
+import java.time.Duration;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -20,6 +22,28 @@ class SubscriptionTest extends BrokerFixture {
         List.of("tea", "tea"),
         texts(client.subscription(topic).filter("tea").from(Start.at(Instant.EPOCH))));
     assertFails("INVALID_FILTER", () -> texts(client.subscription(topic).filter("value.a == (")));
+  }
+
+  @Test
+  void startsSomeTimeAgo() {
+    String topic = topic(1);
+    var earlier = Instant.now().minus(Duration.ofHours(2));
+    client.send(topic, NewRecord.of("old").withTimestamp(earlier)).join();
+    client.send(topic, NewRecord.of("new")).join();
+    assertEquals(
+        List.of("new"), texts(client.subscription(topic).from(Start.ago(Duration.ofHours(1)))));
+  }
+
+  @Test
+  void readsInBatchesUpToTheEnd() {
+    var records =
+        client.subscription(topic(1, numbers(5).toArray(String[]::new))).untilEnd().open();
+    var batches = new ArrayList<List<String>>();
+    while (!records.hasEnded()) {
+      batches.add(
+          records.pollBatch(3, Duration.ofMinutes(5)).stream().map(ReceivedRecord::text).toList());
+    }
+    assertEquals("[[0, 1, 2], [3, 4], []]", batches.toString());
   }
 
   @Test

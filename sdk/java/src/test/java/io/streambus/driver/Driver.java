@@ -9,12 +9,16 @@ import io.opentelemetry.sdk.OpenTelemetrySdk;
 import io.opentelemetry.sdk.trace.SdkTracerProvider;
 import io.opentelemetry.sdk.trace.export.BatchSpanProcessor;
 import io.opentelemetry.sdk.trace.samplers.Sampler;
+import io.streambus.Compression;
 import io.streambus.ConsumerBuilder;
 import io.streambus.GroupConsumer;
 import io.streambus.NewRecord;
+import io.streambus.RebalanceListener;
 import io.streambus.ReceivedRecord;
+import io.streambus.Start;
 import io.streambus.StreamBus;
 import io.streambus.StreamBusException;
+import io.streambus.TopicPartition;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
@@ -24,11 +28,35 @@ import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.Semaphore;
 
 /** The program that the shared behaviour test runs; see test/sdk/README.md. */
 public final class Driver {
   private static final PrintStream OUT = new PrintStream(System.out, true, UTF_8);
+
+  private static final class PrintingListener implements RebalanceListener {
+    @Override
+    public void onAssigned(TopicPartition partition) {
+      report("assigned", partition);
+    }
+
+    @Override
+    public void onRevoked(TopicPartition partition) {
+      report("revoked", partition);
+    }
+
+    @Override
+    public void onLost(TopicPartition partition) {
+      report("lost", partition);
+    }
+
+    private static void report(String kind, TopicPartition partition) {
+      OUT.println(kind + " " + partition.topic() + " " + partition.partition());
+    }
+  }
 
   private Driver() {}
 
@@ -41,17 +69,18 @@ public final class Driver {
     if (endpoint != null) {
       exportSpans(endpoint);
     }
-    var builder = StreamBus.builder(args[1]);
-    String tokenFile = System.getenv("DRIVER_TOKEN_FILE");
-    if (tokenFile != null) {
-      builder.token(() -> read(tokenFile));
-    }
-    try (var client = builder.connect()) {
+    try (var client = connect(args[1])) {
       switch (args[0]) {
         case "produce" -> produce(client, args[2]);
         case "subscribe" -> subscribe(client, args[2]);
         case "consume" ->
             await(consumer(client, args).start(record -> work(record, Long.parseLong(args[5]))));
+        case "consume-batches" ->
+            await(
+                consumer(client, args)
+                    .maxBatchSize(Integer.parseInt(args[5]))
+                    .startBatches(Driver::work));
+        case "iterate" -> iterate(client, args);
         case "transform" -> transform(client, args);
         case "bench" -> OUT.println("seconds " + Bench.of(args).streamBus(client));
         default -> throw new IllegalArgumentException("Unknown command " + args[0]);
@@ -62,6 +91,36 @@ public final class Driver {
       System.exit(1);
     }
     System.exit(0);
+  }
+
+  private static StreamBus connect(String servers) {
+    var builder = StreamBus.builder(servers);
+    setting("TOKEN_FILE").ifPresent(file -> builder.token(() -> read(file)));
+    setting("NAME").ifPresent(builder::name);
+    setting("CONNECT_TIMEOUT_MS").map(Driver::millis).ifPresent(builder::connectTimeout);
+    setting("SEND_TIMEOUT_MS").map(Driver::millis).ifPresent(builder::sendTimeout);
+    return builder
+        .compression(is("COMPRESSION", "gzip") ? Compression.GZIP : Compression.NONE)
+        .discovery(!is("DISCOVERY", "off"))
+        .connect();
+  }
+
+  private static Optional<String> setting(String name) {
+    return Optional.ofNullable(System.getenv("DRIVER_" + name));
+  }
+
+  private static boolean is(String name, String value) {
+    return setting(name).filter(value::equals).isPresent();
+  }
+
+  private static Duration millis(String text) {
+    return Duration.ofMillis(Long.parseLong(text));
+  }
+
+  private static Start start() {
+    return setting("FROM_MS")
+        .map(text -> Start.at(Instant.ofEpochMilli(Long.parseLong(text))))
+        .orElse(Start.earliest());
   }
 
   private static void produce(StreamBus client, String topic) throws IOException {
@@ -93,7 +152,7 @@ public final class Driver {
   }
 
   private static void subscribe(StreamBus client, String topic) {
-    try (var records = client.subscription(topic).open()) {
+    try (var records = client.subscription(topic).from(start()).open()) {
       atEndOfInput(records::close);
       for (var record : records) {
         OUT.println("record " + record.partition() + " " + record.offset() + " " + record.text());
@@ -101,27 +160,56 @@ public final class Driver {
     }
   }
 
+  private static ConsumerBuilder member(StreamBus client, String[] args) {
+    var builder = client.consumer(args[2], args[3]).from(start());
+    setting("INSTANCE_ID").ifPresent(builder::instanceId);
+    return is("HOOKS", "on") ? builder.rebalanceListener(new PrintingListener()) : builder;
+  }
+
   private static ConsumerBuilder consumer(StreamBus client, String[] args) {
-    return client
-        .consumer(args[2], args[3])
+    return member(client, args)
         .deadLetters(args[4])
         .attempts(3)
         .backoff(Duration.ofMillis(10), Duration.ofMillis(50));
   }
 
-  private static void work(ReceivedRecord record, long workMs) throws InterruptedException {
-    String line =
-        "%s %s %s %s %s"
+  private static void print(String kind, ReceivedRecord record) {
+    OUT.println(
+        "%s %s %s %s %s %s"
             .formatted(
+                kind,
                 record.topic(),
                 record.partition(),
                 record.offset(),
                 record.attempt(),
-                record.text());
-    OUT.println("begin " + line);
+                record.text()));
+  }
+
+  private static void work(ReceivedRecord record, long workMs) throws InterruptedException {
+    print("begin", record);
+    if ("crash".equals(record.text())) {
+      Runtime.getRuntime().halt(3);
+    }
     Thread.sleep(workMs);
     refusePoison(record);
-    OUT.println("end " + line);
+    print("end", record);
+  }
+
+  private static void work(List<ReceivedRecord> records) {
+    ReceivedRecord first = records.get(0);
+    OUT.println("batch " + first.topic() + " " + first.partition() + " " + records.size());
+    records.forEach(record -> print("begin", record));
+    records.forEach(Driver::refusePoison);
+    records.forEach(record -> print("end", record));
+  }
+
+  private static void iterate(StreamBus client, String[] args) {
+    try (var records = member(client, args).open()) {
+      atEndOfInput(records::close);
+      for (var record : records) {
+        print("end", record);
+      }
+    }
   }
 
   private static void transform(StreamBus client, String[] args) {
