@@ -28,7 +28,8 @@ run_readme() {
   blocks java 'n == 1' | sed "s|localhost:10400|$STREAMBUS_TEST_SERVER|" >"$sources/Hello.java"
   {
     echo 'import io.streambus.*; import java.nio.file.*; import java.time.*; import java.util.function.*;'
-    echo 'class Snippets { void all(StreamBus client, Supplier<String> vault) {'
+    echo 'class Snippets { void all(StreamBus client, Supplier<String> vault, Function<Object, byte[]> serializer,'
+    echo 'Function<byte[], Object> deserializer, Object order) {'
     blocks java 'n > 1'
     echo '}}'
   } >"$sources/Snippets.java"
@@ -57,6 +58,17 @@ readme() {
   run_readme "$scratch/from-package"
 }
 
+# Runs the example for schemas as a project of its own, so that its serializer stays out of the SDK's.
+schemas() {
+  : "${STREAMBUS_TEST_SERVER:?set it to the gRPC address of a broker}"
+  : "${STREAMBUS_TEST_REGISTRY:?set it to the URL of the schema registry}"
+  local example=$here/examples/schemas
+  sdk --quiet compile dependency:build-classpath -DincludeScope=runtime -Dmdep.outputFile=target/runtime-classpath >&2
+  maven --quiet --file "$example/pom.xml" dependency:build-classpath -Dmdep.outputFile="$here/target/schemas-classpath" >&2
+  java -cp "$here/target/classes:$(<"$here/target/runtime-classpath"):$(<"$here/target/schemas-classpath")" \
+    "$example/Schemas.java" "$STREAMBUS_TEST_SERVER" "$STREAMBUS_TEST_REGISTRY"
+}
+
 case ${1:-} in
   generate) sdk --quiet generate-sources ;;
   format) sdk --quiet spotless:apply ;;
@@ -64,6 +76,7 @@ case ${1:-} in
   test) sdk test ;;
   package) package "${2:?name a folder}" ;;
   readme) readme ;;
+  schemas) schemas ;;
   build) sdk --quiet test-compile dependency:build-classpath -Dmdep.outputFile=target/classpath ;;
   driver)
     # Only benchmarks run long enough to gain from the optimizing compiler.
@@ -72,7 +85,7 @@ case ${1:-} in
     exec java -XX:TieredStopAtLevel=$tier -cp "$classes" io.streambus.driver.Driver "${@:2}"
     ;;
   *)
-    echo 'Usage: tasks.sh generate | format | check | test | package FOLDER | readme | build | driver ...' >&2
+    echo 'Usage: tasks.sh generate | format | check | test | package FOLDER | readme | schemas | build | driver ...' >&2
     exit 2
     ;;
 esac
