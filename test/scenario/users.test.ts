@@ -75,6 +75,31 @@ describe('users and ACLs', () => {
     expect(await cli('user delete shop')).to.contain('the ACLs of shop remain')
   })
 
+  it('imports a file of ACLs whole, denials first, and only once', async () => {
+    const rows = Array.from({ length: 600 }, (_, index) => `loader,allow,read,topic,imported-${index}`)
+    const lines = ['principal,permission,operation,resource,name', 'chief,allow,alter,cluster,', ...rows]
+    writeFileSync(join(folder, 'bad.csv'), [...lines, 'loader,denied,all,topic,pay'].join('\n'))
+    writeFileSync(join(folder, 'acls.csv'), [...lines, 'loader,deny,all,topic,pay'].join('\n'))
+    expect(await cli('acl import bad.csv')).to.match(/^2 error: bad.csv:603: permission is "denied"/)
+    expect(await cli('acl import missing.csv')).to.match(/^2 error: missing.csv can't be read/)
+    expect(await cli('acl import acls.csv --dry-run')).to.contain('would add 602 ACLs')
+    const tooMany = Array.from({ length: 50_001 }, (_, index) => `loader,allow,read,topic,${index}`)
+    expect(await cli('acl import -', [lines[0], ...tooMany].join('\n'))).to.match(/^2 .*holds at most 50,000/)
+    expect(await cli('acl list loader')).to.contain('found no ACLs')
+
+    const output = await cli('acl import acls.csv')
+    expect(output).to.match(/^0 PRINCIPAL.*\nUser:loader +deny/)
+    expect(output).to.contain('added 602 ACLs').and.contain('this lets User:chief change users and ACLs')
+    expect(output.match(/there is no user loader/g)).to.have.length(1)
+    expect(await cli('acl import acls.csv')).to.equal('0 added 0 ACLs; 602 existed\n')
+
+    const listed = await cli('acl list --json')
+    for (const name of ['loader', 'chief']) await cli(`acl delete ${name} --all`)
+    expect(await cli('acl import - --json', listed.slice('0 '.length))).to.contain('"changed": 602')
+    expect(await cli('acl list --json')).to.equal(listed)
+    for (const name of ['loader', 'chief']) await cli(`acl delete ${name} --all`)
+  })
+
   it('takes passwords for SCRAM, and never returns or logs a secret', async () => {
     const { token } = await addUser(admin, 'app')
     expect(await cli('user password set app', '\ufeffhunter2 ü\r\n \r\n')).to.match(/^0 /)

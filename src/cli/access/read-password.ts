@@ -2,11 +2,11 @@
  * Reads a password from a file, from standard input, or at a prompt that doesn't show it.
  * Runs on: main. Touches: the file, stdin, stderr.
  */
-import { createReadStream } from 'node:fs'
 import { createInterface } from 'node:readline'
 import { Writable } from 'node:stream'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { settingsText } from '#core/base/text/text-reader.js'
+import { readInput } from './read-input.js'
 
 const maxBytes = 4096
 
@@ -23,16 +23,8 @@ export async function readPassword(file: string | undefined): Promise<string> {
 }
 
 async function bytesOf(file: string | undefined): Promise<Buffer> {
-  let bytes = Buffer.alloc(0)
-  try {
-    for await (const chunk of file === undefined ? process.stdin : createReadStream(file)) {
-      bytes = Buffer.concat([bytes, chunk])
-      if (bytes.length > maxBytes) break
-    }
-  } catch (cause) {
-    throw usage(`${file ?? 'the input'} can't be read (${(cause as { code?: string }).code})`, 'Check the path.')
-  }
-  if (bytes.length > maxBytes) throw usage(`the password has more than ${maxBytes} bytes`)
+  const bytes = await readInput(file, maxBytes)
+  if (bytes === undefined) throw usage(`the password has more than ${maxBytes} bytes`)
   return bytes
 }
 

@@ -23,14 +23,22 @@ export async function changeRows(
   return result
 }
 
-/** Applies any number of changes in order. A broker that confirms the last part has them all. */
+/** Applies any number of changes in order, and prints warnings. A broker that confirms the last part has them all. */
 export async function changeInParts(
   client: Client,
   changes: readonly RowChange[],
   format: Format,
 ): Promise<RowsChanged['unconfirmed']> {
+  const printed = new Set<string>()
   const parts = inCommands(changes)
-  const last = parts.pop()
-  for (const part of parts) await sendChanges(client, part.changes)
-  return last === undefined ? [] : (await changeRows(client, last.changes, format)).unconfirmed
+  let unconfirmed: RowsChanged['unconfirmed'] = []
+  for (const part of parts) {
+    const result = await sendChanges(client, part.changes)
+    if (part === parts.at(-1)) unconfirmed = result.unconfirmed
+    for (const warning of warningsIn({ ...result, unconfirmed })) {
+      if (!printed.has(warning)) notice(format, `warning: ${warning}`)
+      printed.add(warning)
+    }
+  }
+  return unconfirmed
 }

@@ -1,9 +1,10 @@
 /**
- * `acl add | list | delete | explain`.
- * Runs on: main. Touches: the client, stdout.
+ * `acl add | import | list | delete | explain`.
+ * Runs on: main. Touches: the client, a file of ACLs, stdout.
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { visibleInLine } from '#core/base/text/safe-text.js'
+import { maxRows } from '#core/cluster/metadata/row-commands.js'
 import { aclKeyOf, type AclRow } from '#core/cluster/metadata/rows.js'
 import {
   type AclScope,
@@ -17,7 +18,7 @@ import { explainRight, describeRows } from '#src/client/row-requests.js'
 import { changeInParts, changeRows } from '../access/row-requests.js'
 import { quoted } from '../command-line.js'
 import type { Invocation } from '../environment.js'
-import { countOf, printJson, printLine, printStderr, printTable } from '../output.js'
+import { countOf, notice, printJson, printLine, printStderr, printTable } from '../output.js'
 import { withClient } from '../with-client.js'
 
 export interface RuleOptions {
@@ -45,6 +46,36 @@ export async function addAcls(invocation: Invocation, principal: string, options
   if (options.consumer && !options.deny && options.group === undefined) {
     printStderr('a consumer in a group needs a right to that too: add --group NAME')
   }
+}
+
+export async function importAcls(
+  invocation: Invocation,
+  file: string,
+  { dryRun = false }: { readonly dryRun?: boolean },
+): Promise<void> {
+  // The other commands don't need the parsers.
+  const { readAclFile } = await import('../access/acl-file.js')
+  const { acls: wanted, warnings } = await readAclFile(file)
+  for (const warning of warnings) notice(invocation, `warning: ${warning}`)
+  await withClient(invocation, async (client) => {
+    const present = new Set((await describeRows(client, 'acls')).map(aclKeyOf))
+    // Denials go first, so that an import in several parts never allows more than the whole file does.
+    const acls = wanted
+      .filter((acl) => !present.has(aclKeyOf(acl)))
+      .sort((one, other) => other.permission.localeCompare(one.permission))
+    const total = present.size + acls.length
+    if (total > maxRows.acls) {
+      const what = `the cluster would have ${countOf(total, 'ACL')}, but holds at most ${countOf(maxRows.acls, 'ACL')}`
+      throw new StreamBusError('USAGE', what, { remedy: 'Nothing was imported. Use prefixes, or delete some ACLs.' })
+    }
+    const changes = acls.map((row) => ({ table: 'acls', action: 'set', row }) as const)
+    const unconfirmed = dryRun ? [] : await changeInParts(client, changes, invocation)
+    const existed = wanted.length - acls.length
+    if (invocation.isJson) return printJson({ acls, changed: dryRun ? 0 : acls.length, existed, dryRun, unconfirmed })
+    if (acls.length > 0) printAcls(acls)
+    const outcome = `${dryRun ? 'would add' : 'added'} ${countOf(acls.length, 'ACL')}`
+    printStderr(existed > 0 ? `${outcome}; ${existed} existed` : outcome)
+  })
 }
 
 export async function deleteAcls(invocation: Invocation, given: string, options: RuleOptions): Promise<void> {

@@ -1,5 +1,5 @@
 /**
- * `acl add | list | delete | explain`.
+ * `acl add | import | list | delete | explain`.
  * Runs on: main. Touches: nothing until one is run.
  */
 import { type Command, InvalidArgumentError, Option } from 'commander'
@@ -58,6 +58,14 @@ export function addAcl(program: Command, environment: CliEnvironment): void {
     ['acl add billing --consumer --topic shop.orders --group billing'],
     ['acl add Group:interns --deny --operations all --topic hr. --prefix'],
   ])
+  const copy = acl
+    .command('import')
+    .argument('<FILE>', 'JSON, YAML, CSV, or a list from kafka-acls or rpk; - is standard input')
+    .summary('add the ACLs of a file')
+    .description('check a whole file, and then add the ACLs that are missing; nothing is deleted')
+    .option('--dry-run', 'only show what would be added')
+    .action(async (file, options, command) => (await load()).importAcls(of(command), file, options))
+  examples(copy, environment, [['acl import acls.csv --dry-run'], ['acl import acls.json']])
   const list = acl
     .command('list')
     .argument('[PRINCIPAL]', principalHelp)
