@@ -26,12 +26,14 @@ type GroupPartition struct {
 	StopReason      string // empty unless the partition has stopped at a failed record
 }
 
-// An OffsetReset says where [Admin.ResetOffsets] moves a group. Set either To or Offsets.
+// An OffsetReset says where [Admin.ResetOffsets] moves a group. Set one of To, Offsets, Time and Ago.
 type OffsetReset struct {
 	Topic   string
 	To      string        // "earliest", or any start that [From] accepts
 	Offsets map[int]int64 // by partition
 	DryRun  bool          // only return the offsets
+	Time    time.Time     // as in [FromTime]
+	Ago     time.Duration // as in [FromAgo]
 }
 
 // ListGroups iterates over the names of the groups. An error is the last element.
@@ -59,15 +61,9 @@ func (a *Admin) DescribeGroup(ctx context.Context, name string) (GroupInfo, erro
 
 // ResetOffsets moves a group that has no members, and returns its new offsets by partition.
 func (a *Admin) ResetOffsets(ctx context.Context, group string, reset OffsetReset) (map[int]int64, error) {
-	if (reset.To == "") == (len(reset.Offsets) == 0) {
-		return nil, usageError("Set exactly one of them.", "To is %q and Offsets is %v", reset.To, reset.Offsets)
-	}
-	to := startFrom(reset.To)
-	if reset.To == "" {
-		var v validator
-		if to = startAt(&v, reset.Offsets); v.err != nil {
-			return nil, v.err
-		}
+	to, err := reset.start()
+	if err != nil {
+		return nil, err
 	}
 	response, err := invoke[pb.ResetOffsetsResponse](ctx, a.conn, pb.AdminService_ResetOffsets_FullMethodName,
 		&pb.ResetOffsetsRequest{Group: group, Topic: reset.Topic, To: to, DryRun: reset.DryRun})
@@ -79,6 +75,27 @@ func (a *Admin) ResetOffsets(ctx context.Context, group string, reset OffsetRese
 		offsets[int(partition)] = offset
 	}
 	return offsets, nil
+}
+
+func (r OffsetReset) start() (*pb.Start, error) {
+	var v validator
+	var starts []*pb.Start
+	if r.To != "" {
+		starts = append(starts, startFrom(r.To))
+	}
+	if len(r.Offsets) > 0 {
+		starts = append(starts, startAt(&v, r.Offsets))
+	}
+	if !r.Time.IsZero() {
+		starts = append(starts, startFrom(v.instant(r.Time)))
+	}
+	if r.Ago != 0 {
+		starts = append(starts, startFrom(v.age(r.Ago)))
+	}
+	if len(starts) != 1 {
+		return nil, usageError("Set exactly one of them.", "%d of To, Offsets, Time and Ago are set", len(starts))
+	}
+	return starts[0], v.err
 }
 
 // DeleteGroup deletes a group that has no members.

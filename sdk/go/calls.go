@@ -34,6 +34,7 @@ func invoke[Response any](ctx context.Context, c *connection, method string, req
 		var reached peer.Peer // stays empty if no connection was up
 		err := try.channel.Invoke(ctx, method, request, response, grpc.Trailer(&trailer), grpc.Peer(&reached))
 		if err == nil {
+			try.progress()
 			return nil
 		}
 		failure := callError(err, trailer)

@@ -13,6 +13,8 @@ import (
 	"crypto/tls"
 	"log/slog"
 	"os"
+	"regexp"
+	"time"
 )
 
 // Version is the release of this package.
@@ -28,12 +30,54 @@ type Client struct {
 type Option func(*config)
 
 type config struct {
-	token                     func(context.Context) (string, error)
-	insecureToken             bool
-	tls                       *tls.Config
-	caFile, certFile, keyFile string
-	logger                    *slog.Logger
+	validator
+	name                        string
+	connectTimeout, sendTimeout time.Duration // 0 unless the program has set them
+	gzip, noDiscovery           bool
+	token                       func(context.Context) (string, error)
+	insecureToken               bool
+	tls                         *tls.Config
+	caFile, certFile, keyFile   string
+	logger                      *slog.Logger
 }
+
+// HTTP/2 allows no space at either end of a header's value.
+var clientName = regexp.MustCompile(`^[!-~]([ -~]{0,62}[!-~])?$`)
+
+// WithClientName sets the name that the console and the broker's logs show: 1 to 64 printable ASCII characters.
+func WithClientName(name string) Option {
+	return func(c *config) {
+		if c.name = name; !clientName.MatchString(name) {
+			c.err = usageError("Use 1 to 64 printable ASCII characters, without a space at either end.",
+				"the client's name is %q", name)
+		}
+	}
+}
+
+// WithConnectTimeout bounds [Connect]. The addresses share the time. The default is 10 seconds for each.
+func WithConnectTimeout(d time.Duration) Option {
+	return func(c *config) {
+		c.duration("the connect timeout", d, time.Millisecond)
+		c.connectTimeout = d
+	}
+}
+
+// WithSendTimeout sets how long a record outside a transaction may take, including its wait for buffer space: up to 5
+// minutes. It then fails with [ErrTimedOut], and may still be stored unless the error also matches [ErrNotStored].
+// Without this option, a record has two minutes once it is in the buffer.
+func WithSendTimeout(d time.Duration) Option {
+	return func(c *config) {
+		if c.sendTimeout = d; d < time.Millisecond || d > maxSendTimeout {
+			c.err = usageError("Use 1ms to 5m.", "the send timeout is %v", d)
+		}
+	}
+}
+
+// WithGzip compresses requests and large responses on the network. It doesn't change how records are stored.
+func WithGzip() Option { return func(c *config) { c.gzip = true } }
+
+// WithoutDiscovery uses only the addresses given to [Connect], as a proxy or a load balancer may require.
+func WithoutDiscovery() Option { return func(c *config) { c.noDiscovery = true } }
 
 // WithToken sets the token. The default is $STREAMBUS_TOKEN.
 func WithToken(token string) Option {
@@ -66,7 +110,8 @@ func WithClientCertificate(certFile, keyFile string) Option {
 func WithLogger(logger *slog.Logger) Option { return func(c *config) { c.logger = logger } }
 
 // Connect returns a client once one of the comma-separated addresses is serving. An address is HOST:PORT, or HOST for
-// port 10400; the prefix https:// turns TLS on. The context applies only to connecting.
+// port 10400; the prefix https:// turns TLS on. The client learns the other brokers' addresses from that one.
+// The context applies only to connecting.
 func Connect(ctx context.Context, addresses string, options ...Option) (*Client, error) {
 	settings := config{
 		caFile:   os.Getenv("STREAMBUS_TLS_CA"),
@@ -86,8 +131,8 @@ func Connect(ctx context.Context, addresses string, options ...Option) (*Client,
 	return &Client{conn, newProducer(conn, "")}, nil
 }
 
-// Send stores a record and returns its place. It retries for up to two minutes, and concurrent calls share requests.
-// If the context ends or the time runs out, the record may still be stored.
+// Send stores a record and returns its place. It retries until [WithSendTimeout] runs out, and concurrent calls share
+// requests. If the context ends first, the record may still be stored.
 func (c *Client) Send(ctx context.Context, topic string, record Record) (Place, error) {
 	return c.producer.send(ctx, topic, &record, &Pending{awaited: true}).Wait(ctx)
 }
@@ -104,6 +149,6 @@ func (c *Client) Flush(ctx context.Context) error { return c.producer.flush(ctx)
 
 // Close flushes and disconnects. Other calls in progress end with [ErrClosed], so stop consumers first.
 func (c *Client) Close() error {
-	defer c.conn.close()
+	defer c.conn.brokers.close()
 	return c.producer.close(context.Background())
 }

@@ -29,11 +29,16 @@ func TestConnectExplainsFailures(t *testing.T) {
 	cluster, err := f.Admin().DescribeCluster(ctx)
 	is(t, err, nil)
 	mainPort := cluster.Brokers[0]
-	is(t, errorOf(Connect(ctx, mainPort)), ErrNetwork, mainPort, "--grpc-port")
+	is(t, errorOf(Connect(ctx, mainPort)), ErrNetwork, mainPort, "--grpc-port", "grpcPort")
 	is(t, errorOf(Connect(ctx, "https://"+server(t))), &Error{Name: "TLS_HANDSHAKE_FAILED"}, server(t))
 	is(t, errorOf(Connect(ctx, server(t), WithToken("Bearer x"))), ErrUsage, "spaces")
 	is(t, errorOf(Connect(ctx, server(t), WithCAFile("missing.pem"))), os.ErrNotExist, "missing.pem")
 	is(t, errorOf(Connect(ctx, server(t), WithClientCertificate("a.crt", ""))), ErrUsage, "Set both")
+	for _, name := range []string{"", " shop", "zoë", strings.Repeat("a", 65)} {
+		is(t, errorOf(Connect(ctx, server(t), WithClientName(name))), ErrUsage, strconv.Quote(name))
+	}
+	is(t, errorOf(Connect(ctx, server(t), WithSendTimeout(time.Hour))), ErrUsage, "1h0m0s")
+	is(t, errorOf(Connect(ctx, server(t), WithConnectTimeout(0))), ErrUsage, "0s")
 	setUpAt(t, mainPort+","+server(t))
 }
 
@@ -101,6 +106,10 @@ func TestBadArguments(t *testing.T) {
 		"offset is -2":      lastError(f.Subscribe(ctx, "t", FromOffsets(map[int]int64{0: -2}))),
 		"concurrency is -1": f.Consume(ctx, "g", nil, nil, WithConcurrency(-1)),
 		"timeout is 30ns":   f.Consume(ctx, "g", nil, nil, WithSessionTimeout(30)),
+		"batch size is 0":   lastError(f.SubscribeBatches(ctx, "t", WithMaxBatch(0))),
+		"start is 0001":     lastError(f.Subscribe(ctx, "t", FromTime(time.Time{}))),
+		"age is -1s":        lastError(f.Records(ctx, "g", nil, FromAgo(-time.Second))),
+		"runs alone":        lastError(f.Records(ctx, "g", nil, WithConcurrency(2))),
 		"handler is nil":    f.Consume(ctx, "g", nil, nil),
 		"exactly one":       errorOf(f.Admin().ResetOffsets(ctx, "g", OffsetReset{Topic: "t"})),
 	} {

@@ -1,6 +1,7 @@
 package streambus
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sync"
@@ -43,69 +44,81 @@ func (c *Client) Consume(
 	if handler == nil {
 		return usageError("Pass a function.", "the handler is nil")
 	}
-	return m.run(ctx, func(ctx context.Context, l *lease, records []*pb.Record) (int, error) {
+	return m.run(ctx, recordByRecord(func(ctx context.Context, l *lease, record *pb.Record) error {
+		return l.handle(ctx, handler, record)
+	}))
+}
+
+func recordByRecord(handle func(context.Context, *lease, *pb.Record) error) turn {
+	return func(ctx context.Context, l *lease, records []*pb.Record) (int, error) {
 		end := uptime() + turnLength
 		for i, record := range records {
-			if l.ctx.Err() != nil || uptime() > end {
+			// When the consumer stops, its context ends a moment before those of the leases.
+			if l.ctx.Err() != nil || ctx.Err() != nil || uptime() > end {
 				return i, nil
 			}
-			if err := l.handle(ctx, handler, record); err != nil {
+			if err := handle(ctx, l, record); err != nil {
 				return i, err
 			}
 			l.next.Store(record.Offset + 1)
 		}
 		return len(records), nil
-	})
+	}
 }
 
 // A turn processes some of the records, and returns how many it has finished. An error belongs to the next one.
 type turn func(ctx context.Context, l *lease, records []*pb.Record) (int, error)
 
-type partitionKey struct {
-	topicID   string
-	partition uint32
-}
-
 // A member is the part of a consumer that outlives its calls. Only the goroutine of run writes its fields.
 type member struct {
-	conn    *connection
-	join    *pb.ConsumeRequest_Join
-	turn    turn
-	turns   semaphore
-	ctx     context.Context // ends when the consumer stops
-	latest  map[partitionKey]*lease
-	workers sync.WaitGroup
-	busy    sync.Map // since when each lease has had its turn; written by the leases of any call
+	conn       *connection
+	join       *pb.ConsumeRequest_Join
+	turn       turn
+	turns      semaphore
+	ctx        context.Context // ends when the consumer stops
+	stop       context.CancelFunc
+	hooks      hooks
+	failure    chan error // the first error of a hook
+	maxBatch   int
+	partitions map[partitionKey]*partition
+	unassigned bool // each partition has its last step
+	workers    sync.WaitGroup
+	busy       sync.Map // since when each lease or hook has had its turn; written by the steps of any call
 }
 
 func newMember(conn *connection, group string, topics []string, options []ConsumeOption) (*member, error) {
 	join := &pb.ConsumeRequest_Join{Group: group, Topics: slices.Clone(topics), Retry: &pb.ConsumeRequest_Retry{}}
-	settings := consumeConfig{join: join, concurrency: 1}
+	settings := consumeConfig{join: join, concurrency: 1, maxBatch: defaultMaxBatch}
 	for _, option := range options {
 		option.applyConsume(&settings)
 	}
 	if settings.err != nil {
 		return nil, settings.err
 	}
-	turns := make(semaphore, settings.concurrency)
-	return &member{conn: conn, join: join, turns: turns, latest: map[partitionKey]*lease{}}, nil
+	return &member{
+		conn: conn, join: join, turns: make(semaphore, settings.concurrency), maxBatch: int(settings.maxBatch),
+		hooks: settings.hooks, failure: make(chan error, 1), partitions: map[partitionKey]*partition{},
+	}, nil
 }
 
 func (m *member) run(ctx context.Context, turn turn) error {
-	defer m.workers.Wait()
-	ctx, stop := context.WithCancel(ctx)
-	defer stop()
-	m.ctx, m.turn = ctx, turn
-	if err := m.conn.retry(ctx, "consume "+m.join.Group, m.call); ctx.Err() == nil {
-		return err
+	m.ctx, m.stop = context.WithCancel(ctx)
+	m.turn = turn
+	err := m.conn.retry(m.ctx, "consume "+m.join.Group, m.call)
+	if m.ctx.Err() != nil {
+		err = nil
 	}
-	return nil
+	m.stop()
+	m.unassignAll(nil)
+	m.workers.Wait()
+	close(m.failure)
+	return cmp.Or(err, <-m.failure)
 }
 
 func (m *member) joinRequest() *pb.ConsumeRequest {
 	join := proto.CloneOf(m.join)
-	for key, l := range m.latest {
-		if !l.forgotten.Load() {
+	for key, p := range m.partitions {
+		if l := p.latest; !l.forgotten.Load() {
 			join.Finished = append(join.Finished,
 				&pb.ConsumeRequest_Finished{TopicId: key.topicID, Partition: key.partition, NextOffset: l.next.Load()})
 		}
@@ -115,9 +128,7 @@ func (m *member) joinRequest() *pb.ConsumeRequest {
 
 func (m *member) joined(id string) {
 	if id != m.join.MemberId {
-		for _, l := range m.latest {
-			l.forgotten.Store(true)
-		}
+		m.keepOnly(nil)
 	}
 	m.join.MemberId = id
 }
@@ -125,16 +136,15 @@ func (m *member) joined(id string) {
 // start runs a lease once the previous lease of its partition has come to rest.
 func (m *member) start(l *lease) {
 	key := partitionKey{l.grant.TopicId, l.grant.Partition}
-	previous := m.latest[key]
-	m.latest[key] = l
-	m.workers.Go(func() {
-		defer close(l.done)
-		if previous != nil {
-			previous.end()
-			<-previous.done
-		}
-		l.run()
-	})
+	p := m.partitions[key]
+	if p == nil {
+		p = &partition{TopicPartition: TopicPartition{l.grant.Topic, int(l.grant.Partition)}, member: m}
+		m.partitions[key] = p
+	} else {
+		p.latest.end()
+	}
+	p.latest, l.partition = l, p
+	p.then(l.run)
 }
 
 // busyTime returns how long the oldest record has been in progress.

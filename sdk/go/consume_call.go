@@ -53,13 +53,16 @@ func (m *member) call(ctx context.Context, try *attempt) (err error) {
 			if !ok {
 				return in.err
 			}
-			try.progressed = response.GetJoined() == nil
+			if response.GetJoined() == nil && response.GetAssignment() == nil {
+				try.progress()
+			}
 			c.accept(response)
 			silence.Reset(c.maxSilence)
 		case <-c.heartbeats:
 			c.heartbeat()
 		case <-stopping:
 			stopping = nil
+			m.unassignAll(c)
 			go func() {
 				m.workers.Wait()
 				close(stopped)
@@ -100,9 +103,10 @@ func (c *consumeCall) accept(response *pb.ConsumeResponse) {
 		}
 	case *pb.ConsumeResponse_Revoke_:
 		if l := c.leases[kind.Revoke.Lease]; l != nil {
-			l.revoked.Store(true)
-			l.end()
+			l.revoke(kind.Revoke)
 		}
+	case *pb.ConsumeResponse_Assignment_:
+		c.member.keepOnly(kind.Assignment)
 	case *pb.ConsumeResponse_Enlisted_:
 		notify(c.enlisted, kind.Enlisted.Problem)
 	case *pb.ConsumeResponse_Warning:
@@ -119,10 +123,9 @@ func (c *consumeCall) warn(problem *pb.Problem) {
 
 func (c *consumeCall) heartbeat() {
 	for id, l := range c.leases {
-		select {
-		case <-l.done:
+		if l.dropped.Load() {
 			delete(c.leases, id)
-		default:
+		} else {
 			l.acknowledgeProgress()
 		}
 	}

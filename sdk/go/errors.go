@@ -51,6 +51,8 @@ var (
 var (
 	// ErrClosed is returned by a client after [Client.Close].
 	ErrClosed = errors.New("streambus: the client is closed; call Connect again")
+	// ErrNotStored accompanies [ErrTimedOut] if the record never left the client, so it is safe to send it again.
+	ErrNotStored = errors.New("the record was not stored")
 	// ErrTxDone is returned by a [Tx] after its function has returned.
 	ErrTxDone = errors.New("streambus: the transaction has ended; send only while its function runs")
 )
@@ -143,4 +145,20 @@ func (v *validator) offset(value int64) int64 {
 		v.err = usageError("Use 0 or more.", "the offset is %d", value)
 	}
 	return value
+}
+
+// instant returns a time as a start.
+func (v *validator) instant(t time.Time) string {
+	if t = t.UTC(); v.err == nil && (t.Unix() < 0 || t.Year() > 9999) {
+		v.err = usageError("Use a time in the years 1970 to 9999.", "the start is %v", t)
+	}
+	return t.Format("2006-01-02T15:04:05.000Z")
+}
+
+// age returns a time ago as a start.
+func (v *validator) age(d time.Duration) string {
+	if v.err == nil && d < 0 {
+		v.err = usageError("Use 0 or more.", "the age is %v", d)
+	}
+	return fmt.Sprintf("-%dms", d.Milliseconds())
 }

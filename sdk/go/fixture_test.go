@@ -43,11 +43,12 @@ func server(t *testing.T) string {
 
 func setUp(t *testing.T) (context.Context, *fixture) { return setUpAt(t, server(t)) }
 
-func setUpAt(t *testing.T, addresses string) (context.Context, *fixture) {
+func setUpAt(t *testing.T, addresses string, options ...Option) (context.Context, *fixture) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	t.Cleanup(cancel)
 	warnings := make(logLines, 100)
-	client, err := Connect(ctx, addresses, WithLogger(slog.New(slog.NewTextHandler(warnings, nil))))
+	logger := slog.New(slog.NewTextHandler(warnings, nil))
+	client, err := Connect(ctx, addresses, append(options, WithLogger(logger))...)
 	is(t, err, nil)
 	t.Cleanup(func() { is(t, client.Close(), nil) })
 	return ctx, &fixture{client, t, ctx, warnings}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"runtime/debug"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -14,20 +13,22 @@ import (
 	pb "streambus.example/streambus.git/sdk/go/internal/streambusv1"
 )
 
-// Waiting deliveries are joined until they have this many records, so that they can share a transaction.
+// Waiting deliveries are joined until they have this many records, or a full batch, so that they can share a turn.
 const fullDeliveryRecords = 1000
 
 // A lease is the member's right to read one partition. It has a goroutine of its own.
 type lease struct {
-	call  *consumeCall
-	grant *pb.ConsumeResponse_Lease
-	ctx   context.Context // ends when no more records may start
-	end   context.CancelFunc
-	done  chan struct{} // closed when no handler of this or an earlier lease is running
-	wake  chan struct{}
+	call      *consumeCall
+	grant     *pb.ConsumeResponse_Lease
+	ctx       context.Context // ends when no more records may start
+	end       context.CancelFunc
+	partition *partition
+	wake      chan struct{}
 
 	next      atomic.Int64 // everything below this offset is finished
-	revoked   atomic.Bool
+	revoked   atomic.Pointer[pb.ConsumeResponse_Revoke]
+	lost      atomic.Bool // the partition was taken without a Revoke
+	dropped   atomic.Bool // Nack or Release has ended the lease
 	forgotten atomic.Bool // next no longer counts, because the member has given the partition up
 
 	ackMu sync.Mutex // keeps acknowledgements in order
@@ -38,7 +39,7 @@ type lease struct {
 }
 
 func newLease(call *consumeCall, grant *pb.ConsumeResponse_Lease) *lease {
-	l := &lease{call: call, grant: grant, done: make(chan struct{}), wake: make(chan struct{}, 1)}
+	l := &lease{call: call, grant: grant, wake: make(chan struct{}, 1)}
 	l.ctx, l.end = context.WithCancel(call.member.ctx)
 	l.next.Store(grant.Offset)
 	l.acked.Store(grant.Offset)
@@ -51,7 +52,8 @@ func (l *lease) push(delivery *pb.Delivery) {
 	if l.ctx.Err() != nil {
 		return
 	}
-	if n := len(l.deliveries); n > 0 && len(l.deliveries[n-1].Records) < fullDeliveryRecords {
+	full := max(fullDeliveryRecords, l.call.member.maxBatch)
+	if n := len(l.deliveries); n > 0 && len(l.deliveries[n-1].Records) < full {
 		last := l.deliveries[n-1]
 		last.Records, last.NextOffset = append(last.Records, delivery.Records...), delivery.NextOffset
 	} else {
@@ -69,19 +71,51 @@ func (l *lease) take() []*pb.Delivery {
 }
 
 func (l *lease) run() {
+	if l.ctx.Err() == nil {
+		l.partition.assign()
+	}
 	nack := l.process()
 	l.end()
 	l.take()
+	l.finish(nack)
+}
+
+// revoke starts no more records. A lost lease may have come to rest already, so it needs another step.
+func (l *lease) revoke(revoke *pb.ConsumeResponse_Revoke) {
+	l.revoked.Store(revoke)
+	l.end()
+	if l.lost.Load() && l.call.member.ctx.Err() == nil {
+		l.partition.then(l.release)
+	}
+}
+
+// finish reports how far the lease has got. Nack and Release both free a revoked partition, so the hook runs
+// first.
+func (l *lease) finish(nack *pb.ConsumeRequest_Nack) {
+	revoke := l.revoked.Load()
+	if revoke != nil && !revoke.KeepsPartition {
+		l.partition.unassign(l, l.call)
+	}
 	switch {
 	case nack != nil:
+		l.dropped.Store(true)
 		l.call.send(&pb.ConsumeRequest{Kind: &pb.ConsumeRequest_Nack_{Nack: nack}})
-	case l.revoked.Load() && l.call.ctx.Err() == nil:
-		l.forgotten.Store(true)
-		release := &pb.ConsumeRequest_Release{Lease: l.grant.Id, NextOffset: l.next.Load()}
-		l.call.send(&pb.ConsumeRequest{Kind: &pb.ConsumeRequest_Release_{Release: release}})
+	case revoke != nil:
+		l.release()
 	default:
 		l.acknowledgeProgress()
 	}
+}
+
+func (l *lease) release() {
+	if l.call.ctx.Err() != nil || l.dropped.Swap(true) {
+		return
+	}
+	if !l.revoked.Load().KeepsPartition {
+		l.forgotten.Store(true)
+	}
+	release := &pb.ConsumeRequest_Release{Lease: l.grant.Id, NextOffset: l.next.Load()}
+	l.call.send(&pb.ConsumeRequest{Kind: &pb.ConsumeRequest_Release_{Release: release}})
 }
 
 // process works through the deliveries until the lease ends or a record fails.
@@ -111,7 +145,7 @@ func (l *lease) process() *pb.ConsumeRequest_Nack {
 
 // nack returns nil while the consumer is stopping, since that may be what made the handler fail.
 func (l *lease) nack(record *pb.Record, err error) *pb.ConsumeRequest_Nack {
-	if l.call.member.ctx.Err() != nil {
+	if _, counts := err.(loopFailure); !counts && l.call.member.ctx.Err() != nil {
 		return nil
 	}
 	m := l.call.member
@@ -125,24 +159,22 @@ func (l *lease) nack(record *pb.Record, err error) *pb.ConsumeRequest_Nack {
 // handle calls the handler in a span, and turns a panic into an error.
 func (l *lease) handle(ctx context.Context, handler Handler, record *pb.Record) (err error) {
 	m := l.call.member
-	received := newReceived(l.grant.Topic, l.grant.Partition, record)
-	received.Attempt = 1
-	if record.Offset == l.grant.Offset {
-		received.Attempt = int(l.grant.Attempt)
-	}
+	received := l.received(record)
 	if isTracing() {
 		var span trace.Span
 		ctx, span = startProcess(ctx, m.join.Group, received)
 		defer func() { endSpan(span, err) }()
 	}
-	defer func() {
-		if cause := recover(); cause != nil {
-			err = fmt.Errorf("panic: %v", cause)
-			m.conn.logger.ErrorContext(ctx, "streambus: the handler panicked",
-				"group", m.join.Group, "error", err, "stack", string(debug.Stack()))
-		}
-	}()
-	return handler(ctx, received)
+	return m.guard(ctx, "the handler", func() error { return handler(ctx, received) })
+}
+
+func (l *lease) received(record *pb.Record) *Received {
+	received := newReceived(l.grant.Topic, l.grant.Partition, record)
+	received.Attempt = 1
+	if record.Offset == l.grant.Offset {
+		received.Attempt = int(l.grant.Attempt)
+	}
+	return received
 }
 
 func (l *lease) acknowledgeProgress() {

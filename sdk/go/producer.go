@@ -61,18 +61,24 @@ type producer struct {
 	transaction string // the broker's name for the transaction's producer, or empty
 	ctx         context.Context
 	cancel      context.CancelFunc
+	timeout     time.Duration // the send timeout, or 0
+	line        semaphore     // held by the first of the senders that wait for room
 
 	mu         sync.Mutex
 	writers    map[string]*topicWriter
 	unanswered int           // bytes
 	room       chan struct{} // closed when unanswered falls; made by the first waiter
+	waiters    int           // for room
 	failure    error         // the first since the last flush; a transaction keeps it
 	refusal    error         // why no more records are accepted
 	used       bool
 }
 
 func newProducer(conn *connection, transaction string) *producer {
-	p := &producer{conn: conn, transaction: transaction, writers: map[string]*topicWriter{}}
+	p := &producer{conn: conn, transaction: transaction, writers: map[string]*topicWriter{}, line: make(semaphore, 1)}
+	if transaction == "" {
+		p.timeout = conn.config.sendTimeout
+	}
 	p.ctx, p.cancel = context.WithCancel(context.Background())
 	return p
 }
@@ -93,14 +99,11 @@ func (p *producer) enqueue(ctx context.Context, topic string, record *Record, pe
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	for err = ctx.Err(); err == nil && p.refusal == nil && p.unanswered >= maxUnansweredBytes; {
-		if p.room == nil {
-			p.room = make(chan struct{})
+	pending.queuedAt = uptime()
+	if err = ctx.Err(); err == nil && p.refusal == nil && (p.waiters > 0 || p.unanswered >= maxUnansweredBytes) {
+		if err = p.awaitRoom(ctx); p.timeout == 0 {
+			pending.queuedAt = uptime()
 		}
-		room := p.room
-		p.mu.Unlock()
-		err = await(ctx, room)
-		p.mu.Lock()
 	}
 	if err != nil || p.refusal != nil {
 		return cmp.Or(p.refusal, err)
@@ -111,9 +114,10 @@ func (p *producer) enqueue(ctx context.Context, topic string, record *Record, pe
 		p.writers[topic], p.used = writer, true
 		go writer.run()
 	}
-	pending.size, pending.queuedAt = int32(size), uptime()
+	pending.size = int32(size)
 	p.unanswered += size
 	writer.queue.push(record, pending)
+	writer.watch(pending)
 	return nil
 }
 

@@ -15,6 +15,7 @@ type recordQueue struct {
 	encoded bytes.Buffer // the same records, as fields of an Append message
 	size    int
 	newest  *Pending // also after it has left the queue
+	watched bool     // a timer is set for the send timeout
 	scratch []byte
 	wake    chan struct{} // signals the first record, and a full append
 
@@ -26,6 +27,7 @@ type batch struct {
 	message  *pb.ProduceRequest_Append
 	records  []*Pending
 	doubtful bool
+	reported int           // so many records have timed out
 	refused  map[int]error // by index; the broker leaves these records out
 }
 
@@ -72,9 +74,14 @@ func (q *recordQueue) cut(number uint64) *batch {
 	return &batch{message: message, records: records, doubtful: doubtful}
 }
 
-func (q *recordQueue) drain() []*Pending {
-	records := q.records
-	q.records, q.size = nil, 0
-	q.encoded.Reset()
-	return records
+// dropWhile removes and returns the oldest records, up to the first that doesn't match.
+func (q *recordQueue) dropWhile(matches func(*Pending) bool) []*Pending {
+	count := 0
+	for ; count < len(q.records) && matches(q.records[count]); count++ {
+		q.size -= int(q.records[count].size)
+		q.encoded.Next(int(q.records[count].encodedSize))
+	}
+	dropped := q.records[:count:count]
+	q.records = q.records[count:]
+	return dropped
 }

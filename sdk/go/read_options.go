@@ -6,10 +6,10 @@ import (
 	pb "streambus.example/streambus.git/sdk/go/internal/streambusv1"
 )
 
-// A SubscribeOption configures [Client.Subscribe].
+// A SubscribeOption configures [Client.Subscribe] and [Client.SubscribeBatches].
 type SubscribeOption interface{ applySubscribe(*subscribeConfig) }
 
-// A ConsumeOption configures [Client.Consume] and [Transactor.Transform].
+// A ConsumeOption configures [Client.Consume], [Client.ConsumeBatches], [Client.Records] and [Transactor.Transform].
 type ConsumeOption interface{ applyConsume(*consumeConfig) }
 
 // A ReadOption is both a [SubscribeOption] and a [ConsumeOption].
@@ -20,13 +20,16 @@ type ReadOption interface {
 
 type subscribeConfig struct {
 	validator
-	request pb.SubscribeRequest
+	request  pb.SubscribeRequest
+	maxBatch uint32
 }
 
 type consumeConfig struct {
 	validator
 	join        *pb.ConsumeRequest_Join
 	concurrency uint32
+	maxBatch    uint32
+	hooks       hooks
 }
 
 type (
@@ -47,6 +50,31 @@ func From(start string) ReadOption {
 	return readOption{
 		func(c *subscribeConfig) { c.request.Start = startFrom(start) },
 		func(c *consumeConfig) { c.join.From = start },
+	}
+}
+
+// FromTime is like [From], and starts at the first record with this time or a later one.
+func FromTime(t time.Time) ReadOption {
+	return checkedFrom(func(v *validator) string { return v.instant(t) })
+}
+
+// FromAgo is like [From], and starts this long before the broker's present time.
+func FromAgo(d time.Duration) ReadOption {
+	return checkedFrom(func(v *validator) string { return v.age(d) })
+}
+
+func checkedFrom(start func(*validator) string) ReadOption {
+	return readOption{
+		func(c *subscribeConfig) { From(start(&c.validator)).applySubscribe(c) },
+		func(c *consumeConfig) { From(start(&c.validator)).applyConsume(c) },
+	}
+}
+
+// WithMaxBatch bounds the batches of [Client.ConsumeBatches] and [Client.SubscribeBatches]. The default is 500 records.
+func WithMaxBatch(records int) ReadOption {
+	return readOption{
+		func(c *subscribeConfig) { c.maxBatch = c.count("the batch size", records, 1) },
+		func(c *consumeConfig) { c.maxBatch = c.count("the batch size", records, 1) },
 	}
 }
 

@@ -150,7 +150,7 @@ func (s *Stream) read(ctx context.Context, first *pb.ReadStreamRequest) iter.Seq
 				return callError(err, nil)
 			}
 			return receive(stream, func(response *pb.ReadStreamResponse) bool {
-				try.progressed = true
+				try.progress()
 				if response.NextOffset == "" {
 					return true
 				}

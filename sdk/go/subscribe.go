@@ -5,6 +5,7 @@ import (
 	"context"
 	"iter"
 	"maps"
+	"slices"
 
 	"google.golang.org/protobuf/proto"
 
@@ -15,23 +16,49 @@ import (
 // without a gap or a repeat. An error, including that of the context, is the last element.
 func (c *Client) Subscribe(ctx context.Context, topic string, options ...SubscribeOption) iter.Seq2[*Received, error] {
 	return sequence(func(emit func(*Received) bool) error {
-		settings := subscribeConfig{request: pb.SubscribeRequest{Topic: topic}}
-		for _, option := range options {
-			option.applySubscribe(&settings)
-		}
-		if settings.err != nil {
-			return settings.err
-		}
-		s := subscription{&settings.request, map[uint32]int64{}, emit}
-		return c.conn.retry(ctx, "subscribe "+topic, s.call)
+		return c.subscribe(ctx, topic, append(slices.Clip(options), WithMaxBatch(1)),
+			func(partition uint32, records []*pb.Record) bool {
+				return emit(newReceived(topic, partition, records[0]))
+			})
 	})
+}
+
+// SubscribeBatches is like [Client.Subscribe], but each element holds the records of one partition that arrived
+// together; see [WithMaxBatch]. It never waits for more.
+func (c *Client) SubscribeBatches(
+	ctx context.Context, topic string, options ...SubscribeOption,
+) iter.Seq2[[]*Received, error] {
+	return sequence(func(emit func([]*Received) bool) error {
+		return c.subscribe(ctx, topic, options, func(partition uint32, records []*pb.Record) bool {
+			batch := make([]*Received, len(records))
+			for i, record := range records {
+				batch[i] = newReceived(topic, partition, record)
+			}
+			return emit(batch)
+		})
+	})
+}
+
+func (c *Client) subscribe(
+	ctx context.Context, topic string, options []SubscribeOption, emit func(uint32, []*pb.Record) bool,
+) error {
+	settings := subscribeConfig{request: pb.SubscribeRequest{Topic: topic}, maxBatch: defaultMaxBatch}
+	for _, option := range options {
+		option.applySubscribe(&settings)
+	}
+	if settings.err != nil {
+		return settings.err
+	}
+	s := subscription{&settings.request, map[uint32]int64{}, int(settings.maxBatch), emit}
+	return c.conn.retry(ctx, "subscribe "+topic, s.call)
 }
 
 // A subscription keeps its request up to date, so that each call continues the previous one.
 type subscription struct {
-	request *pb.SubscribeRequest
-	next    map[uint32]int64
-	emit    func(*Received) bool
+	request  *pb.SubscribeRequest
+	next     map[uint32]int64
+	maxBatch int
+	emit     func(partition uint32, records []*pb.Record) bool
 }
 
 func (s *subscription) call(ctx context.Context, try *attempt) error {
@@ -50,11 +77,11 @@ func (s *subscription) call(ctx context.Context, try *attempt) error {
 			}
 			return true
 		}
-		try.progressed = true
+		try.progress()
 		if delivery := response.GetDelivery(); delivery != nil {
-			for _, record := range delivery.Records {
+			for records := range slices.Chunk(delivery.Records, s.maxBatch) {
 				interrupted = ctx.Err()
-				if interrupted != nil || !s.emit(newReceived(s.request.Topic, delivery.Partition, record)) {
+				if interrupted != nil || !s.emit(delivery.Partition, records) {
 					return false
 				}
 			}

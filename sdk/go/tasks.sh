@@ -27,8 +27,8 @@ generate() {
 check() {
   generate "$scratch"
   diff -r internal "$scratch/internal" || fail 'the generated code is stale; run tasks.sh generate'
-  [[ -z $(gofmt -s -l ./*.go driver | tee /dev/stderr) ]] || fail 'format these files with gofmt -s -w'
-  if expand -t 4 ./*.go driver/*.go | grep -E '.{121}'; then fail 'these lines are longer than 120 columns'; fi
+  [[ -z $(gofmt -s -l ./*.go driver examples | tee /dev/stderr) ]] || fail 'format these files with gofmt -s -w'
+  if expand -t 4 ./*.go driver/*.go examples/*/*.go | grep -E '.{121}'; then fail 'these lines are longer than 120 columns'; fi
   for folder in . driver; do
     (cd $folder && go mod tidy -diff && go vet ./... && "$sdk/.cache/bin/staticcheck" -checks all .)
   done
@@ -64,7 +64,7 @@ snippets() {
 import (\"context\"; \"encoding/json\"; \"errors\"; \"fmt\"; \"time\"; streambus \"$module\")
 import (\"go.opentelemetry.io/otel\"; \"go.opentelemetry.io/otel/propagation\"; \"go.opentelemetry.io/otel/trace\")
 var (ctx context.Context; client *streambus.Client; provider trace.TracerProvider)
-var fetchToken func(context.Context) (string, error)"
+var (fetchToken func(context.Context) (string, error); save func(context.Context, ...*streambus.Received) error)"
   for number in $(seq 2 "$(grep -c '^```go' README.md)"); do
     printf 'func _() error {\n%s\nreturn nil\n}\n' "$(block go "$number")"
   done
@@ -118,6 +118,7 @@ case ${1:-} in
   test) need_broker && go test -race -count=1 "${@:2}" . ;;
   package) package "${2:?name the folder for the package}" ;;
   readme) need_broker && readme ;;
+  schemas) need_broker && go -C examples/schemas run . ;;
   build) go -C driver build -o ../.cache/bin/driver . ;;
-  *) fail "the task is '${1:-}'; use generate, check, test, package FOLDER, readme, build or driver" ;;
+  *) fail "the task is '${1:-}'; use generate, check, test, package FOLDER, readme, schemas, build or driver" ;;
 esac

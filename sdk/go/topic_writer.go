@@ -3,9 +3,11 @@ package streambus
 import (
 	"cmp"
 	"context"
+	"errors"
 	"maps"
 	"math/rand/v2"
 	"slices"
+	"sync"
 	"time"
 
 	"google.golang.org/grpc/codes"
@@ -18,11 +20,13 @@ const (
 	idleTimeout    = 30 * time.Second
 )
 
-// A topicWriter runs the Produce calls of one topic. Its goroutine owns every field but queue.
+// A topicWriter runs the Produce calls of one topic. Its goroutine owns every field but queue, and expire reads open.
 type topicWriter struct {
 	producer *producer
 	topic    string
 	queue    recordQueue
+	limit    time.Duration // for retrying an append
+	mu       sync.Mutex    // keeps expire out while records are settled or open changes; taken before producer.mu
 
 	name     string // of the producer; with marks, it lets partitions recognise a repeated append
 	marks    map[uint32]uint64
@@ -35,6 +39,7 @@ type topicWriter struct {
 func newTopicWriter(p *producer, topic string) *topicWriter {
 	return &topicWriter{
 		producer: p, topic: topic, name: p.transaction, marks: map[uint32]uint64{}, number: rand.Uint64N(1 << 31),
+		limit: max(deliveryTimeout, p.timeout),
 		queue: recordQueue{wake: make(chan struct{}, 1), maxAppendBytes: fullAppendBytes},
 	}
 }
@@ -42,7 +47,7 @@ func newTopicWriter(p *producer, topic string) *topicWriter {
 func (w *topicWriter) run() {
 	for w.awaitRecords() {
 		ctx, cancel := context.WithCancelCause(w.producer.ctx)
-		w.deadline = time.AfterFunc(deliveryTimeout, func() { cancel(timeoutError(deliveryTimeout)) })
+		w.deadline = time.AfterFunc(w.limit, func() { cancel(mayBeStoredError(w.limit)) })
 		w.opened = false
 		w.watchOldest()
 		if err := w.producer.conn.retry(ctx, "produce "+w.topic, w.call); err != nil {
@@ -73,7 +78,9 @@ func (w *topicWriter) awaitRecords() bool {
 
 // call runs one Produce call. It returns nil if the call ends while no record needs it.
 func (w *topicWriter) call(ctx context.Context, try *attempt) error {
-	w.opened = false
+	if w.opened = false; !w.watchOldest() {
+		return nil
+	}
 	stream, err := pb.NewRecordServiceClient(try.channel).Produce(ctx)
 	if err != nil {
 		return callError(err, nil)
@@ -106,7 +113,7 @@ func (w *topicWriter) call(ctx context.Context, try *attempt) error {
 			}
 			if answered = response.GetAppended() != nil; answered {
 				sent--
-				try.progressed = true
+				try.progress()
 				idle.Reset(idleTimeout)
 			}
 		}
@@ -140,15 +147,19 @@ func (w *topicWriter) accept(response *pb.ProduceResponse) error {
 	if !w.opened || len(w.open) == 0 || answer.Number != w.open[0].message.Number || count != len(w.open[0].records) {
 		return mismatchError(answer.Number)
 	}
-	oldest, start := w.open[0], 0
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	oldest, start := w.open[0], w.open[0].reported
 	storeUpTo := func(end int) {
 		places := &pb.Places{Partitions: answer.Places.Partitions[start:], Offsets: answer.Places.Offsets[start:]}
 		w.producer.settle(w.topic, oldest.records[start:end], places, nil)
 	}
 	for _, index := range slices.Sorted(maps.Keys(oldest.refused)) {
-		storeUpTo(index)
-		w.producer.settle(w.topic, oldest.records[index:index+1], nil, oldest.refused[index])
-		start = index + 1
+		if index >= start {
+			storeUpTo(index)
+			w.producer.settle(w.topic, oldest.records[index:index+1], nil, oldest.refused[index])
+			start = index + 1
+		}
 	}
 	storeUpTo(count)
 	w.open = slices.Delete(w.open, 0, 1)
@@ -181,6 +192,8 @@ func mismatchError(number uint64) error {
 
 // fill opens the appends that may go now. While others are open, one that isn't full waits for an answer.
 func (w *topicWriter) fill(answered bool) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
 	w.producer.mu.Lock()
 	defer w.producer.mu.Unlock()
 	for q := &w.queue; len(q.records) > 0 && len(w.open) < maxOpenAppends; w.number++ {
@@ -203,15 +216,17 @@ func (w *topicWriter) watchOldest() bool {
 		w.deadline.Stop()
 		return false
 	}
-	w.deadline.Reset(records[0].queuedAt + deliveryTimeout - uptime())
+	w.deadline.Reset(records[0].queuedAt + w.limit - uptime())
 	return true
 }
 
 // fail gives up the open appends. They may be stored in part, so only a new producer can go on.
 func (w *topicWriter) fail(err error) {
-	var records []*Pending
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	var sent, unsent []*Pending
 	for _, open := range w.open {
-		records = append(records, open.records...)
+		sent = append(sent, open.records[open.reported:]...)
 	}
 	p := w.producer
 	p.mu.Lock()
@@ -219,10 +234,14 @@ func (w *topicWriter) fail(err error) {
 		p.refusal = cmp.Or(p.refusal, err)
 	}
 	if !w.opened || p.transaction != "" {
-		records = append(records, w.queue.drain()...)
+		unsent = w.queue.dropWhile(func(*Pending) bool { return true })
 	}
 	p.mu.Unlock()
 	w.open, w.name = nil, ""
 	clear(w.marks)
-	p.settle(w.topic, records, nil, err)
+	p.settle(w.topic, sent, nil, err)
+	if errors.Is(err, ErrTimedOut) {
+		err = notStoredError(w.limit)
+	}
+	p.settle(w.topic, unsent, nil, err)
 }

@@ -64,6 +64,22 @@ func startProcess(ctx context.Context, group string, record *Received) (context.
 	return ctx, span
 }
 
+// startProcessBatch links the span to the records' traces, because it can't have them all as its parent.
+func startProcessBatch(ctx context.Context, group string, records []*Received) (context.Context, trace.Span) {
+	ctx, span := startSpan(ctx, "process", records[0].Topic, trace.SpanKindConsumer)
+	if span.IsRecording() {
+		span.SetAttributes(
+			attribute.String("messaging.consumer.group.name", group),
+			attribute.String("messaging.destination.partition.id", strconv.Itoa(records[0].Partition)),
+			attribute.Int("messaging.batch.message_count", len(records)))
+		for _, record := range records {
+			sent := otel.GetTextMapPropagator().Extract(context.Background(), (*headerCarrier)(&record.Headers))
+			span.AddLink(trace.LinkFromContext(sent))
+		}
+	}
+	return ctx, span
+}
+
 func setPlace(span trace.Span, place Place) {
 	if span.IsRecording() {
 		span.SetAttributes(

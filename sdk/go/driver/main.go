@@ -22,7 +22,8 @@ import (
 )
 
 var argumentCounts = map[string]int{
-	"produce": 1, "subscribe": 1, "consume": 4, "transform": 5, "bench": 3, "bench-kafka": 3,
+	"produce": 1, "subscribe": 1, "consume": 4, "consume-batches": 4, "iterate": 2,
+	"transform": 5, "bench": 3, "bench-kafka": 3,
 }
 
 func main() {
@@ -50,14 +51,7 @@ func run(ctx context.Context, command, servers string, args []string) error {
 		otel.SetTracerProvider(provider)
 		otel.SetTextMapPropagator(propagation.TraceContext{})
 	}
-	var options []streambus.Option
-	if path := os.Getenv("DRIVER_TOKEN_FILE"); path != "" {
-		options = append(options, streambus.WithTokenFunc(func(context.Context) (string, error) {
-			token, err := os.ReadFile(path)
-			return string(token), err
-		}))
-	}
-	client, err := streambus.Connect(ctx, servers, options...)
+	client, err := streambus.Connect(ctx, servers, clientOptions()...)
 	if err != nil {
 		return err
 	}
@@ -70,6 +64,11 @@ func run(ctx context.Context, command, servers string, args []string) error {
 	case "consume":
 		work := time.Duration(number(args[3])) * time.Millisecond
 		return client.Consume(untilEndOfInput(ctx), args[0], args[1:2], report(work), retries(args[2])...)
+	case "consume-batches":
+		options := append(retries(args[2]), streambus.WithMaxBatch(number(args[3])))
+		return client.ConsumeBatches(untilEndOfInput(ctx), args[0], args[1:2], reportBatch, options...)
+	case "iterate":
+		return iterate(untilEndOfInput(ctx), client, args[0], args[1])
 	case "transform":
 		transactor, err := client.NewTransactor(ctx, args[4])
 		if err != nil {
@@ -105,7 +104,11 @@ func produce(ctx context.Context, client *streambus.Client, topic string) error 
 }
 
 func subscribe(ctx context.Context, client *streambus.Client, topic string) error {
-	for record, err := range client.Subscribe(ctx, topic) {
+	var options []streambus.SubscribeOption
+	if from := start(); from != nil {
+		options = append(options, from)
+	}
+	for record, err := range client.Subscribe(ctx, topic, options...) {
 		if errors.Is(err, context.Canceled) {
 			break
 		}
@@ -117,15 +120,46 @@ func subscribe(ctx context.Context, client *streambus.Client, topic string) erro
 	return nil
 }
 
+func iterate(ctx context.Context, client *streambus.Client, group, topic string) error {
+	for record, err := range client.Records(ctx, group, []string{topic}, memberOptions()...) {
+		if err != nil {
+			return err
+		}
+		show("end", record.Received)
+	}
+	return nil
+}
+
 func report(work time.Duration) streambus.Handler {
 	return func(_ context.Context, r *streambus.Received) error {
-		fmt.Println("begin", r.Topic, r.Partition, r.Offset, r.Attempt, string(r.Value))
+		show("begin", r)
+		if string(r.Value) == "crash" {
+			os.Exit(3)
+		}
 		time.Sleep(work)
 		if err := refusePoison(r); err != nil {
 			return err
 		}
-		fmt.Println("end", r.Topic, r.Partition, r.Offset, r.Attempt, string(r.Value))
+		show("end", r)
 		return nil
+	}
+}
+
+func reportBatch(_ context.Context, records []*streambus.Received) error {
+	fmt.Println("batch", records[0].Topic, records[0].Partition, len(records))
+	show("begin", records...)
+	for _, r := range records {
+		if err := refusePoison(r); err != nil {
+			return err
+		}
+	}
+	show("end", records...)
+	return nil
+}
+
+func show(kind string, records ...*streambus.Received) {
+	for _, r := range records {
+		fmt.Println(kind, r.Topic, r.Partition, r.Offset, r.Attempt, string(r.Value))
 	}
 }
 
@@ -144,9 +178,8 @@ func refusePoison(r *streambus.Received) error {
 }
 
 func retries(deadLetters string) []streambus.ConsumeOption {
-	return []streambus.ConsumeOption{
-		streambus.WithRetry(3, 10*time.Millisecond, 50*time.Millisecond), streambus.WithDeadLetters(deadLetters),
-	}
+	return append(memberOptions(),
+		streambus.WithRetry(3, 10*time.Millisecond, 50*time.Millisecond), streambus.WithDeadLetters(deadLetters))
 }
 
 func untilEndOfInput(ctx context.Context) context.Context {

@@ -3,6 +3,7 @@
 // Send `authorization: Bearer TOKEN` if the broker has tokens. The status message of a failed call has the error's
 // name, what happened and the remedy. The trailers `streambus-error` and `streambus-remedy` (percent-encoded) repeat
 // two of these for programs. Only UNAVAILABLE is worth a retry.
+// Name your program with `streambus-client-name`. Messages may be compressed with gzip.
 // Times are milliseconds since 1970. An empty message in a stream is a sign of life: skip it.
 // docs/reference/writing-an-sdk.md has the rules for clients.
 
@@ -1155,6 +1156,7 @@ type ConsumeResponse struct {
 	//	*ConsumeResponse_Revoke_
 	//	*ConsumeResponse_Enlisted_
 	//	*ConsumeResponse_Warning
+	//	*ConsumeResponse_Assignment_
 	Kind          isConsumeResponse_Kind `protobuf_oneof:"kind"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1251,6 +1253,15 @@ func (x *ConsumeResponse) GetWarning() *Problem {
 	return nil
 }
 
+func (x *ConsumeResponse) GetAssignment() *ConsumeResponse_Assignment {
+	if x != nil {
+		if x, ok := x.Kind.(*ConsumeResponse_Assignment_); ok {
+			return x.Assignment
+		}
+	}
+	return nil
+}
+
 type isConsumeResponse_Kind interface {
 	isConsumeResponse_Kind()
 }
@@ -1280,6 +1291,10 @@ type ConsumeResponse_Warning struct {
 	Warning *Problem `protobuf:"bytes,6,opt,name=warning,proto3,oneof"`
 }
 
+type ConsumeResponse_Assignment_ struct {
+	Assignment *ConsumeResponse_Assignment `protobuf:"bytes,7,opt,name=assignment,proto3,oneof"`
+}
+
 func (*ConsumeResponse_Joined_) isConsumeResponse_Kind() {}
 
 func (*ConsumeResponse_Lease_) isConsumeResponse_Kind() {}
@@ -1291,6 +1306,8 @@ func (*ConsumeResponse_Revoke_) isConsumeResponse_Kind() {}
 func (*ConsumeResponse_Enlisted_) isConsumeResponse_Kind() {}
 
 func (*ConsumeResponse_Warning) isConsumeResponse_Kind() {}
+
+func (*ConsumeResponse_Assignment_) isConsumeResponse_Kind() {}
 
 type Problem struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -3643,7 +3660,9 @@ type DescribeClusterResponse struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
 	ClusterId string                 `protobuf:"bytes,1,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
 	// HOST:PORT of the main port, as each broker advertises it.
-	Brokers       []string `protobuf:"bytes,2,rep,name=brokers,proto3" json:"brokers,omitempty"`
+	Brokers []string `protobuf:"bytes,2,rep,name=brokers,proto3" json:"brokers,omitempty"`
+	// HOST:PORT of the gRPC port of each broker that is known to have one. Use TLS there if you use it here.
+	GrpcAddresses []string `protobuf:"bytes,3,rep,name=grpc_addresses,json=grpcAddresses,proto3" json:"grpc_addresses,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3688,6 +3707,13 @@ func (x *DescribeClusterResponse) GetClusterId() string {
 func (x *DescribeClusterResponse) GetBrokers() []string {
 	if x != nil {
 		return x.Brokers
+	}
+	return nil
+}
+
+func (x *DescribeClusterResponse) GetGrpcAddresses() []string {
+	if x != nil {
+		return x.GrpcAddresses
 	}
 	return nil
 }
@@ -4736,10 +4762,12 @@ func (x *ConsumeResponse_Lease) GetAttempt() uint32 {
 
 // Another member is waiting for the partition.
 type ConsumeResponse_Revoke struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Lease         uint64                 `protobuf:"varint,1,opt,name=lease,proto3" json:"lease,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Lease uint64                 `protobuf:"varint,1,opt,name=lease,proto3" json:"lease,omitempty"`
+	// Only the lease ends, and a new one follows.
+	KeepsPartition bool `protobuf:"varint,2,opt,name=keeps_partition,json=keepsPartition,proto3" json:"keeps_partition,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *ConsumeResponse_Revoke) Reset() {
@@ -4779,6 +4807,59 @@ func (x *ConsumeResponse_Revoke) GetLease() uint64 {
 	return 0
 }
 
+func (x *ConsumeResponse_Revoke) GetKeepsPartition() bool {
+	if x != nil {
+		return x.KeepsPartition
+	}
+	return false
+}
+
+// All partitions that you hold, with or without a lease, and including those that you are about to release. You have
+// lost any other. It comes before the call's first Lease, and again after each change. Older brokers never send it.
+type ConsumeResponse_Assignment struct {
+	state         protoimpl.MessageState                  `protogen:"open.v1"`
+	Partitions    []*ConsumeResponse_Assignment_Partition `protobuf:"bytes,1,rep,name=partitions,proto3" json:"partitions,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ConsumeResponse_Assignment) Reset() {
+	*x = ConsumeResponse_Assignment{}
+	mi := &file_streambus_v1_streambus_proto_msgTypes[81]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ConsumeResponse_Assignment) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ConsumeResponse_Assignment) ProtoMessage() {}
+
+func (x *ConsumeResponse_Assignment) ProtoReflect() protoreflect.Message {
+	mi := &file_streambus_v1_streambus_proto_msgTypes[81]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ConsumeResponse_Assignment.ProtoReflect.Descriptor instead.
+func (*ConsumeResponse_Assignment) Descriptor() ([]byte, []int) {
+	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{14, 3}
+}
+
+func (x *ConsumeResponse_Assignment) GetPartitions() []*ConsumeResponse_Assignment_Partition {
+	if x != nil {
+		return x.Partitions
+	}
+	return nil
+}
+
 type ConsumeResponse_Enlisted struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// If it is set, abort the transaction.
@@ -4789,7 +4870,7 @@ type ConsumeResponse_Enlisted struct {
 
 func (x *ConsumeResponse_Enlisted) Reset() {
 	*x = ConsumeResponse_Enlisted{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[81]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4801,7 +4882,7 @@ func (x *ConsumeResponse_Enlisted) String() string {
 func (*ConsumeResponse_Enlisted) ProtoMessage() {}
 
 func (x *ConsumeResponse_Enlisted) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[81]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4814,7 +4895,7 @@ func (x *ConsumeResponse_Enlisted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConsumeResponse_Enlisted.ProtoReflect.Descriptor instead.
 func (*ConsumeResponse_Enlisted) Descriptor() ([]byte, []int) {
-	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{14, 3}
+	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{14, 4}
 }
 
 func (x *ConsumeResponse_Enlisted) GetProblem() *Problem {
@@ -4822,6 +4903,58 @@ func (x *ConsumeResponse_Enlisted) GetProblem() *Problem {
 		return x.Problem
 	}
 	return nil
+}
+
+type ConsumeResponse_Assignment_Partition struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	TopicId       string                 `protobuf:"bytes,1,opt,name=topic_id,json=topicId,proto3" json:"topic_id,omitempty"`
+	Partition     uint32                 `protobuf:"varint,2,opt,name=partition,proto3" json:"partition,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ConsumeResponse_Assignment_Partition) Reset() {
+	*x = ConsumeResponse_Assignment_Partition{}
+	mi := &file_streambus_v1_streambus_proto_msgTypes[83]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ConsumeResponse_Assignment_Partition) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ConsumeResponse_Assignment_Partition) ProtoMessage() {}
+
+func (x *ConsumeResponse_Assignment_Partition) ProtoReflect() protoreflect.Message {
+	mi := &file_streambus_v1_streambus_proto_msgTypes[83]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ConsumeResponse_Assignment_Partition.ProtoReflect.Descriptor instead.
+func (*ConsumeResponse_Assignment_Partition) Descriptor() ([]byte, []int) {
+	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{14, 3, 0}
+}
+
+func (x *ConsumeResponse_Assignment_Partition) GetTopicId() string {
+	if x != nil {
+		return x.TopicId
+	}
+	return ""
+}
+
+func (x *ConsumeResponse_Assignment_Partition) GetPartition() uint32 {
+	if x != nil {
+		return x.Partition
+	}
+	return 0
 }
 
 type AppendStreamRequest_Writer struct {
@@ -4836,7 +4969,7 @@ type AppendStreamRequest_Writer struct {
 
 func (x *AppendStreamRequest_Writer) Reset() {
 	*x = AppendStreamRequest_Writer{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[82]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4848,7 +4981,7 @@ func (x *AppendStreamRequest_Writer) String() string {
 func (*AppendStreamRequest_Writer) ProtoMessage() {}
 
 func (x *AppendStreamRequest_Writer) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[82]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4896,7 +5029,7 @@ type DescribeTopicResponse_Partition struct {
 
 func (x *DescribeTopicResponse_Partition) Reset() {
 	*x = DescribeTopicResponse_Partition{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[86]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4908,7 +5041,7 @@ func (x *DescribeTopicResponse_Partition) String() string {
 func (*DescribeTopicResponse_Partition) ProtoMessage() {}
 
 func (x *DescribeTopicResponse_Partition) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[86]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4961,7 +5094,7 @@ type DescribeGroupResponse_Lag struct {
 
 func (x *DescribeGroupResponse_Lag) Reset() {
 	*x = DescribeGroupResponse_Lag{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[87]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4973,7 +5106,7 @@ func (x *DescribeGroupResponse_Lag) String() string {
 func (*DescribeGroupResponse_Lag) ProtoMessage() {}
 
 func (x *DescribeGroupResponse_Lag) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[87]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5206,14 +5339,17 @@ const file_streambus_v1_streambus_proto_rawDesc = "" +
 	"\x05lease\x18\x02 \x01(\x04R\x05lease\x12\x1f\n" +
 	"\vnext_offset\x18\x03 \x01(\x03R\n" +
 	"nextOffsetB\x06\n" +
-	"\x04kind\"\xc7\x05\n" +
+	"\x04kind\"\xe5\a\n" +
 	"\x0fConsumeResponse\x12>\n" +
 	"\x06joined\x18\x01 \x01(\v2$.streambus.v1.ConsumeResponse.JoinedH\x00R\x06joined\x12;\n" +
 	"\x05lease\x18\x02 \x01(\v2#.streambus.v1.ConsumeResponse.LeaseH\x00R\x05lease\x124\n" +
 	"\bdelivery\x18\x03 \x01(\v2\x16.streambus.v1.DeliveryH\x00R\bdelivery\x12>\n" +
 	"\x06revoke\x18\x04 \x01(\v2$.streambus.v1.ConsumeResponse.RevokeH\x00R\x06revoke\x12D\n" +
 	"\benlisted\x18\x05 \x01(\v2&.streambus.v1.ConsumeResponse.EnlistedH\x00R\benlisted\x121\n" +
-	"\awarning\x18\x06 \x01(\v2\x15.streambus.v1.ProblemH\x00R\awarning\x1aH\n" +
+	"\awarning\x18\x06 \x01(\v2\x15.streambus.v1.ProblemH\x00R\awarning\x12J\n" +
+	"\n" +
+	"assignment\x18\a \x01(\v2(.streambus.v1.ConsumeResponse.AssignmentH\x00R\n" +
+	"assignment\x1aH\n" +
 	"\x06Joined\x12!\n" +
 	"\fheartbeat_ms\x18\x01 \x01(\rR\vheartbeatMs\x12\x1b\n" +
 	"\tmember_id\x18\x02 \x01(\tR\bmemberId\x1a\x98\x01\n" +
@@ -5223,9 +5359,18 @@ const file_streambus_v1_streambus_proto_rawDesc = "" +
 	"\btopic_id\x18\x03 \x01(\tR\atopicId\x12\x1c\n" +
 	"\tpartition\x18\x04 \x01(\rR\tpartition\x12\x16\n" +
 	"\x06offset\x18\x05 \x01(\x03R\x06offset\x12\x18\n" +
-	"\aattempt\x18\x06 \x01(\rR\aattempt\x1a\x1e\n" +
+	"\aattempt\x18\x06 \x01(\rR\aattempt\x1aG\n" +
 	"\x06Revoke\x12\x14\n" +
-	"\x05lease\x18\x01 \x01(\x04R\x05lease\x1a;\n" +
+	"\x05lease\x18\x01 \x01(\x04R\x05lease\x12'\n" +
+	"\x0fkeeps_partition\x18\x02 \x01(\bR\x0ekeepsPartition\x1a\xa6\x01\n" +
+	"\n" +
+	"Assignment\x12R\n" +
+	"\n" +
+	"partitions\x18\x01 \x03(\v22.streambus.v1.ConsumeResponse.Assignment.PartitionR\n" +
+	"partitions\x1aD\n" +
+	"\tPartition\x12\x19\n" +
+	"\btopic_id\x18\x01 \x01(\tR\atopicId\x12\x1c\n" +
+	"\tpartition\x18\x02 \x01(\rR\tpartition\x1a;\n" +
 	"\bEnlisted\x12/\n" +
 	"\aproblem\x18\x01 \x01(\v2\x15.streambus.v1.ProblemR\aproblemB\x06\n" +
 	"\x04kind\"O\n" +
@@ -5409,11 +5554,12 @@ const file_streambus_v1_streambus_proto_rawDesc = "" +
 	"\x12DeleteGroupRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\"\x15\n" +
 	"\x13DeleteGroupResponse\"\x18\n" +
-	"\x16DescribeClusterRequest\"R\n" +
+	"\x16DescribeClusterRequest\"y\n" +
 	"\x17DescribeClusterResponse\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12\x18\n" +
-	"\abrokers\x18\x02 \x03(\tR\abrokers2\xb6\x02\n" +
+	"\abrokers\x18\x02 \x03(\tR\abrokers\x12%\n" +
+	"\x0egrpc_addresses\x18\x03 \x03(\tR\rgrpcAddresses2\xb6\x02\n" +
 	"\rRecordService\x12=\n" +
 	"\x04Send\x12\x19.streambus.v1.SendRequest\x1a\x1a.streambus.v1.SendResponse\x12J\n" +
 	"\aProduce\x12\x1c.streambus.v1.ProduceRequest\x1a\x1d.streambus.v1.ProduceResponse(\x010\x01\x12N\n" +
@@ -5462,96 +5608,98 @@ func file_streambus_v1_streambus_proto_rawDescGZIP() []byte {
 	return file_streambus_v1_streambus_proto_rawDescData
 }
 
-var file_streambus_v1_streambus_proto_msgTypes = make([]protoimpl.MessageInfo, 88)
+var file_streambus_v1_streambus_proto_msgTypes = make([]protoimpl.MessageInfo, 90)
 var file_streambus_v1_streambus_proto_goTypes = []any{
-	(*Record)(nil),                          // 0: streambus.v1.Record
-	(*Origin)(nil),                          // 1: streambus.v1.Origin
-	(*Header)(nil),                          // 2: streambus.v1.Header
-	(*Places)(nil),                          // 3: streambus.v1.Places
-	(*SendRequest)(nil),                     // 4: streambus.v1.SendRequest
-	(*SendResponse)(nil),                    // 5: streambus.v1.SendResponse
-	(*ProduceRequest)(nil),                  // 6: streambus.v1.ProduceRequest
-	(*ProduceResponse)(nil),                 // 7: streambus.v1.ProduceResponse
-	(*Start)(nil),                           // 8: streambus.v1.Start
-	(*Offsets)(nil),                         // 9: streambus.v1.Offsets
-	(*SubscribeRequest)(nil),                // 10: streambus.v1.SubscribeRequest
-	(*SubscribeResponse)(nil),               // 11: streambus.v1.SubscribeResponse
-	(*Delivery)(nil),                        // 12: streambus.v1.Delivery
-	(*ConsumeRequest)(nil),                  // 13: streambus.v1.ConsumeRequest
-	(*ConsumeResponse)(nil),                 // 14: streambus.v1.ConsumeResponse
-	(*Problem)(nil),                         // 15: streambus.v1.Problem
-	(*InitTransactionsRequest)(nil),         // 16: streambus.v1.InitTransactionsRequest
-	(*InitTransactionsResponse)(nil),        // 17: streambus.v1.InitTransactionsResponse
-	(*EndTransactionRequest)(nil),           // 18: streambus.v1.EndTransactionRequest
-	(*EndTransactionResponse)(nil),          // 19: streambus.v1.EndTransactionResponse
-	(*GetKeyRequest)(nil),                   // 20: streambus.v1.GetKeyRequest
-	(*GetKeyResponse)(nil),                  // 21: streambus.v1.GetKeyResponse
-	(*PutKeyRequest)(nil),                   // 22: streambus.v1.PutKeyRequest
-	(*PutKeyResponse)(nil),                  // 23: streambus.v1.PutKeyResponse
-	(*ListKeysRequest)(nil),                 // 24: streambus.v1.ListKeysRequest
-	(*ListKeysResponse)(nil),                // 25: streambus.v1.ListKeysResponse
-	(*StreamName)(nil),                      // 26: streambus.v1.StreamName
-	(*StreamState)(nil),                     // 27: streambus.v1.StreamState
-	(*Lifetime)(nil),                        // 28: streambus.v1.Lifetime
-	(*CreateStreamRequest)(nil),             // 29: streambus.v1.CreateStreamRequest
-	(*CreateStreamResponse)(nil),            // 30: streambus.v1.CreateStreamResponse
-	(*AppendStreamRequest)(nil),             // 31: streambus.v1.AppendStreamRequest
-	(*AppendStreamResponse)(nil),            // 32: streambus.v1.AppendStreamResponse
-	(*ReadStreamRequest)(nil),               // 33: streambus.v1.ReadStreamRequest
-	(*ReadStreamResponse)(nil),              // 34: streambus.v1.ReadStreamResponse
-	(*DescribeStreamRequest)(nil),           // 35: streambus.v1.DescribeStreamRequest
-	(*DescribeStreamResponse)(nil),          // 36: streambus.v1.DescribeStreamResponse
-	(*DeleteStreamRequest)(nil),             // 37: streambus.v1.DeleteStreamRequest
-	(*DeleteStreamResponse)(nil),            // 38: streambus.v1.DeleteStreamResponse
-	(*CreateTopicRequest)(nil),              // 39: streambus.v1.CreateTopicRequest
-	(*CreateTopicResponse)(nil),             // 40: streambus.v1.CreateTopicResponse
-	(*AlterTopicRequest)(nil),               // 41: streambus.v1.AlterTopicRequest
-	(*AlterTopicResponse)(nil),              // 42: streambus.v1.AlterTopicResponse
-	(*DeleteTopicRequest)(nil),              // 43: streambus.v1.DeleteTopicRequest
-	(*DeleteTopicResponse)(nil),             // 44: streambus.v1.DeleteTopicResponse
-	(*DescribeTopicRequest)(nil),            // 45: streambus.v1.DescribeTopicRequest
-	(*DescribeTopicResponse)(nil),           // 46: streambus.v1.DescribeTopicResponse
-	(*ListTopicsRequest)(nil),               // 47: streambus.v1.ListTopicsRequest
-	(*ListTopicsResponse)(nil),              // 48: streambus.v1.ListTopicsResponse
-	(*ListGroupsRequest)(nil),               // 49: streambus.v1.ListGroupsRequest
-	(*ListGroupsResponse)(nil),              // 50: streambus.v1.ListGroupsResponse
-	(*DescribeGroupRequest)(nil),            // 51: streambus.v1.DescribeGroupRequest
-	(*DescribeGroupResponse)(nil),           // 52: streambus.v1.DescribeGroupResponse
-	(*ResetOffsetsRequest)(nil),             // 53: streambus.v1.ResetOffsetsRequest
-	(*ResetOffsetsResponse)(nil),            // 54: streambus.v1.ResetOffsetsResponse
-	(*DeleteGroupRequest)(nil),              // 55: streambus.v1.DeleteGroupRequest
-	(*DeleteGroupResponse)(nil),             // 56: streambus.v1.DeleteGroupResponse
-	(*DescribeClusterRequest)(nil),          // 57: streambus.v1.DescribeClusterRequest
-	(*DescribeClusterResponse)(nil),         // 58: streambus.v1.DescribeClusterResponse
-	(*ProduceRequest_Open)(nil),             // 59: streambus.v1.ProduceRequest.Open
-	(*ProduceRequest_Append)(nil),           // 60: streambus.v1.ProduceRequest.Append
-	nil,                                     // 61: streambus.v1.ProduceRequest.Open.MarksEntry
-	nil,                                     // 62: streambus.v1.ProduceResponse.MarksEntry
-	(*ProduceResponse_Opened)(nil),          // 63: streambus.v1.ProduceResponse.Opened
-	(*ProduceResponse_Appended)(nil),        // 64: streambus.v1.ProduceResponse.Appended
-	(*ProduceResponse_Resend)(nil),          // 65: streambus.v1.ProduceResponse.Resend
-	(*ProduceResponse_Refusal)(nil),         // 66: streambus.v1.ProduceResponse.Refusal
-	nil,                                     // 67: streambus.v1.Offsets.NextEntry
-	nil,                                     // 68: streambus.v1.SubscribeRequest.EndsEntry
-	nil,                                     // 69: streambus.v1.SubscribeResponse.EndsEntry
-	(*ConsumeRequest_Join)(nil),             // 70: streambus.v1.ConsumeRequest.Join
-	(*ConsumeRequest_Retry)(nil),            // 71: streambus.v1.ConsumeRequest.Retry
-	(*ConsumeRequest_Finished)(nil),         // 72: streambus.v1.ConsumeRequest.Finished
-	(*ConsumeRequest_Ack)(nil),              // 73: streambus.v1.ConsumeRequest.Ack
-	(*ConsumeRequest_Nack)(nil),             // 74: streambus.v1.ConsumeRequest.Nack
-	(*ConsumeRequest_Release)(nil),          // 75: streambus.v1.ConsumeRequest.Release
-	(*ConsumeRequest_Heartbeat)(nil),        // 76: streambus.v1.ConsumeRequest.Heartbeat
-	(*ConsumeRequest_Enlist)(nil),           // 77: streambus.v1.ConsumeRequest.Enlist
-	(*ConsumeResponse_Joined)(nil),          // 78: streambus.v1.ConsumeResponse.Joined
-	(*ConsumeResponse_Lease)(nil),           // 79: streambus.v1.ConsumeResponse.Lease
-	(*ConsumeResponse_Revoke)(nil),          // 80: streambus.v1.ConsumeResponse.Revoke
-	(*ConsumeResponse_Enlisted)(nil),        // 81: streambus.v1.ConsumeResponse.Enlisted
-	(*AppendStreamRequest_Writer)(nil),      // 82: streambus.v1.AppendStreamRequest.Writer
-	nil,                                     // 83: streambus.v1.CreateTopicRequest.ConfigsEntry
-	nil,                                     // 84: streambus.v1.AlterTopicRequest.ConfigsEntry
-	nil,                                     // 85: streambus.v1.DescribeTopicResponse.ConfigsEntry
-	(*DescribeTopicResponse_Partition)(nil), // 86: streambus.v1.DescribeTopicResponse.Partition
-	(*DescribeGroupResponse_Lag)(nil),       // 87: streambus.v1.DescribeGroupResponse.Lag
+	(*Record)(nil),                               // 0: streambus.v1.Record
+	(*Origin)(nil),                               // 1: streambus.v1.Origin
+	(*Header)(nil),                               // 2: streambus.v1.Header
+	(*Places)(nil),                               // 3: streambus.v1.Places
+	(*SendRequest)(nil),                          // 4: streambus.v1.SendRequest
+	(*SendResponse)(nil),                         // 5: streambus.v1.SendResponse
+	(*ProduceRequest)(nil),                       // 6: streambus.v1.ProduceRequest
+	(*ProduceResponse)(nil),                      // 7: streambus.v1.ProduceResponse
+	(*Start)(nil),                                // 8: streambus.v1.Start
+	(*Offsets)(nil),                              // 9: streambus.v1.Offsets
+	(*SubscribeRequest)(nil),                     // 10: streambus.v1.SubscribeRequest
+	(*SubscribeResponse)(nil),                    // 11: streambus.v1.SubscribeResponse
+	(*Delivery)(nil),                             // 12: streambus.v1.Delivery
+	(*ConsumeRequest)(nil),                       // 13: streambus.v1.ConsumeRequest
+	(*ConsumeResponse)(nil),                      // 14: streambus.v1.ConsumeResponse
+	(*Problem)(nil),                              // 15: streambus.v1.Problem
+	(*InitTransactionsRequest)(nil),              // 16: streambus.v1.InitTransactionsRequest
+	(*InitTransactionsResponse)(nil),             // 17: streambus.v1.InitTransactionsResponse
+	(*EndTransactionRequest)(nil),                // 18: streambus.v1.EndTransactionRequest
+	(*EndTransactionResponse)(nil),               // 19: streambus.v1.EndTransactionResponse
+	(*GetKeyRequest)(nil),                        // 20: streambus.v1.GetKeyRequest
+	(*GetKeyResponse)(nil),                       // 21: streambus.v1.GetKeyResponse
+	(*PutKeyRequest)(nil),                        // 22: streambus.v1.PutKeyRequest
+	(*PutKeyResponse)(nil),                       // 23: streambus.v1.PutKeyResponse
+	(*ListKeysRequest)(nil),                      // 24: streambus.v1.ListKeysRequest
+	(*ListKeysResponse)(nil),                     // 25: streambus.v1.ListKeysResponse
+	(*StreamName)(nil),                           // 26: streambus.v1.StreamName
+	(*StreamState)(nil),                          // 27: streambus.v1.StreamState
+	(*Lifetime)(nil),                             // 28: streambus.v1.Lifetime
+	(*CreateStreamRequest)(nil),                  // 29: streambus.v1.CreateStreamRequest
+	(*CreateStreamResponse)(nil),                 // 30: streambus.v1.CreateStreamResponse
+	(*AppendStreamRequest)(nil),                  // 31: streambus.v1.AppendStreamRequest
+	(*AppendStreamResponse)(nil),                 // 32: streambus.v1.AppendStreamResponse
+	(*ReadStreamRequest)(nil),                    // 33: streambus.v1.ReadStreamRequest
+	(*ReadStreamResponse)(nil),                   // 34: streambus.v1.ReadStreamResponse
+	(*DescribeStreamRequest)(nil),                // 35: streambus.v1.DescribeStreamRequest
+	(*DescribeStreamResponse)(nil),               // 36: streambus.v1.DescribeStreamResponse
+	(*DeleteStreamRequest)(nil),                  // 37: streambus.v1.DeleteStreamRequest
+	(*DeleteStreamResponse)(nil),                 // 38: streambus.v1.DeleteStreamResponse
+	(*CreateTopicRequest)(nil),                   // 39: streambus.v1.CreateTopicRequest
+	(*CreateTopicResponse)(nil),                  // 40: streambus.v1.CreateTopicResponse
+	(*AlterTopicRequest)(nil),                    // 41: streambus.v1.AlterTopicRequest
+	(*AlterTopicResponse)(nil),                   // 42: streambus.v1.AlterTopicResponse
+	(*DeleteTopicRequest)(nil),                   // 43: streambus.v1.DeleteTopicRequest
+	(*DeleteTopicResponse)(nil),                  // 44: streambus.v1.DeleteTopicResponse
+	(*DescribeTopicRequest)(nil),                 // 45: streambus.v1.DescribeTopicRequest
+	(*DescribeTopicResponse)(nil),                // 46: streambus.v1.DescribeTopicResponse
+	(*ListTopicsRequest)(nil),                    // 47: streambus.v1.ListTopicsRequest
+	(*ListTopicsResponse)(nil),                   // 48: streambus.v1.ListTopicsResponse
+	(*ListGroupsRequest)(nil),                    // 49: streambus.v1.ListGroupsRequest
+	(*ListGroupsResponse)(nil),                   // 50: streambus.v1.ListGroupsResponse
+	(*DescribeGroupRequest)(nil),                 // 51: streambus.v1.DescribeGroupRequest
+	(*DescribeGroupResponse)(nil),                // 52: streambus.v1.DescribeGroupResponse
+	(*ResetOffsetsRequest)(nil),                  // 53: streambus.v1.ResetOffsetsRequest
+	(*ResetOffsetsResponse)(nil),                 // 54: streambus.v1.ResetOffsetsResponse
+	(*DeleteGroupRequest)(nil),                   // 55: streambus.v1.DeleteGroupRequest
+	(*DeleteGroupResponse)(nil),                  // 56: streambus.v1.DeleteGroupResponse
+	(*DescribeClusterRequest)(nil),               // 57: streambus.v1.DescribeClusterRequest
+	(*DescribeClusterResponse)(nil),              // 58: streambus.v1.DescribeClusterResponse
+	(*ProduceRequest_Open)(nil),                  // 59: streambus.v1.ProduceRequest.Open
+	(*ProduceRequest_Append)(nil),                // 60: streambus.v1.ProduceRequest.Append
+	nil,                                          // 61: streambus.v1.ProduceRequest.Open.MarksEntry
+	nil,                                          // 62: streambus.v1.ProduceResponse.MarksEntry
+	(*ProduceResponse_Opened)(nil),               // 63: streambus.v1.ProduceResponse.Opened
+	(*ProduceResponse_Appended)(nil),             // 64: streambus.v1.ProduceResponse.Appended
+	(*ProduceResponse_Resend)(nil),               // 65: streambus.v1.ProduceResponse.Resend
+	(*ProduceResponse_Refusal)(nil),              // 66: streambus.v1.ProduceResponse.Refusal
+	nil,                                          // 67: streambus.v1.Offsets.NextEntry
+	nil,                                          // 68: streambus.v1.SubscribeRequest.EndsEntry
+	nil,                                          // 69: streambus.v1.SubscribeResponse.EndsEntry
+	(*ConsumeRequest_Join)(nil),                  // 70: streambus.v1.ConsumeRequest.Join
+	(*ConsumeRequest_Retry)(nil),                 // 71: streambus.v1.ConsumeRequest.Retry
+	(*ConsumeRequest_Finished)(nil),              // 72: streambus.v1.ConsumeRequest.Finished
+	(*ConsumeRequest_Ack)(nil),                   // 73: streambus.v1.ConsumeRequest.Ack
+	(*ConsumeRequest_Nack)(nil),                  // 74: streambus.v1.ConsumeRequest.Nack
+	(*ConsumeRequest_Release)(nil),               // 75: streambus.v1.ConsumeRequest.Release
+	(*ConsumeRequest_Heartbeat)(nil),             // 76: streambus.v1.ConsumeRequest.Heartbeat
+	(*ConsumeRequest_Enlist)(nil),                // 77: streambus.v1.ConsumeRequest.Enlist
+	(*ConsumeResponse_Joined)(nil),               // 78: streambus.v1.ConsumeResponse.Joined
+	(*ConsumeResponse_Lease)(nil),                // 79: streambus.v1.ConsumeResponse.Lease
+	(*ConsumeResponse_Revoke)(nil),               // 80: streambus.v1.ConsumeResponse.Revoke
+	(*ConsumeResponse_Assignment)(nil),           // 81: streambus.v1.ConsumeResponse.Assignment
+	(*ConsumeResponse_Enlisted)(nil),             // 82: streambus.v1.ConsumeResponse.Enlisted
+	(*ConsumeResponse_Assignment_Partition)(nil), // 83: streambus.v1.ConsumeResponse.Assignment.Partition
+	(*AppendStreamRequest_Writer)(nil),           // 84: streambus.v1.AppendStreamRequest.Writer
+	nil,                                          // 85: streambus.v1.CreateTopicRequest.ConfigsEntry
+	nil,                                          // 86: streambus.v1.AlterTopicRequest.ConfigsEntry
+	nil,                                          // 87: streambus.v1.DescribeTopicResponse.ConfigsEntry
+	(*DescribeTopicResponse_Partition)(nil),      // 88: streambus.v1.DescribeTopicResponse.Partition
+	(*DescribeGroupResponse_Lag)(nil),            // 89: streambus.v1.DescribeGroupResponse.Lag
 }
 var file_streambus_v1_streambus_proto_depIdxs = []int32{
 	2,  // 0: streambus.v1.Record.headers:type_name -> streambus.v1.Header
@@ -5582,90 +5730,92 @@ var file_streambus_v1_streambus_proto_depIdxs = []int32{
 	79, // 25: streambus.v1.ConsumeResponse.lease:type_name -> streambus.v1.ConsumeResponse.Lease
 	12, // 26: streambus.v1.ConsumeResponse.delivery:type_name -> streambus.v1.Delivery
 	80, // 27: streambus.v1.ConsumeResponse.revoke:type_name -> streambus.v1.ConsumeResponse.Revoke
-	81, // 28: streambus.v1.ConsumeResponse.enlisted:type_name -> streambus.v1.ConsumeResponse.Enlisted
+	82, // 28: streambus.v1.ConsumeResponse.enlisted:type_name -> streambus.v1.ConsumeResponse.Enlisted
 	15, // 29: streambus.v1.ConsumeResponse.warning:type_name -> streambus.v1.Problem
-	0,  // 30: streambus.v1.GetKeyResponse.record:type_name -> streambus.v1.Record
-	0,  // 31: streambus.v1.PutKeyRequest.record:type_name -> streambus.v1.Record
-	0,  // 32: streambus.v1.ListKeysResponse.records:type_name -> streambus.v1.Record
-	28, // 33: streambus.v1.StreamState.lifetime:type_name -> streambus.v1.Lifetime
-	26, // 34: streambus.v1.CreateStreamRequest.name:type_name -> streambus.v1.StreamName
-	28, // 35: streambus.v1.CreateStreamRequest.lifetime:type_name -> streambus.v1.Lifetime
-	27, // 36: streambus.v1.CreateStreamResponse.state:type_name -> streambus.v1.StreamState
-	26, // 37: streambus.v1.AppendStreamRequest.name:type_name -> streambus.v1.StreamName
-	82, // 38: streambus.v1.AppendStreamRequest.writer:type_name -> streambus.v1.AppendStreamRequest.Writer
-	27, // 39: streambus.v1.AppendStreamResponse.state:type_name -> streambus.v1.StreamState
-	26, // 40: streambus.v1.ReadStreamRequest.name:type_name -> streambus.v1.StreamName
-	26, // 41: streambus.v1.DescribeStreamRequest.name:type_name -> streambus.v1.StreamName
-	27, // 42: streambus.v1.DescribeStreamResponse.state:type_name -> streambus.v1.StreamState
-	26, // 43: streambus.v1.DeleteStreamRequest.name:type_name -> streambus.v1.StreamName
-	83, // 44: streambus.v1.CreateTopicRequest.configs:type_name -> streambus.v1.CreateTopicRequest.ConfigsEntry
-	84, // 45: streambus.v1.AlterTopicRequest.configs:type_name -> streambus.v1.AlterTopicRequest.ConfigsEntry
-	85, // 46: streambus.v1.DescribeTopicResponse.configs:type_name -> streambus.v1.DescribeTopicResponse.ConfigsEntry
-	86, // 47: streambus.v1.DescribeTopicResponse.partitions:type_name -> streambus.v1.DescribeTopicResponse.Partition
-	87, // 48: streambus.v1.DescribeGroupResponse.partitions:type_name -> streambus.v1.DescribeGroupResponse.Lag
-	8,  // 49: streambus.v1.ResetOffsetsRequest.to:type_name -> streambus.v1.Start
-	9,  // 50: streambus.v1.ResetOffsetsResponse.offsets:type_name -> streambus.v1.Offsets
-	61, // 51: streambus.v1.ProduceRequest.Open.marks:type_name -> streambus.v1.ProduceRequest.Open.MarksEntry
-	0,  // 52: streambus.v1.ProduceRequest.Append.records:type_name -> streambus.v1.Record
-	3,  // 53: streambus.v1.ProduceResponse.Appended.places:type_name -> streambus.v1.Places
-	66, // 54: streambus.v1.ProduceResponse.Resend.refusals:type_name -> streambus.v1.ProduceResponse.Refusal
-	15, // 55: streambus.v1.ProduceResponse.Refusal.problem:type_name -> streambus.v1.Problem
-	71, // 56: streambus.v1.ConsumeRequest.Join.retry:type_name -> streambus.v1.ConsumeRequest.Retry
-	72, // 57: streambus.v1.ConsumeRequest.Join.finished:type_name -> streambus.v1.ConsumeRequest.Finished
-	15, // 58: streambus.v1.ConsumeResponse.Enlisted.problem:type_name -> streambus.v1.Problem
-	4,  // 59: streambus.v1.RecordService.Send:input_type -> streambus.v1.SendRequest
-	6,  // 60: streambus.v1.RecordService.Produce:input_type -> streambus.v1.ProduceRequest
-	10, // 61: streambus.v1.RecordService.Subscribe:input_type -> streambus.v1.SubscribeRequest
-	13, // 62: streambus.v1.RecordService.Consume:input_type -> streambus.v1.ConsumeRequest
-	16, // 63: streambus.v1.TransactionService.InitTransactions:input_type -> streambus.v1.InitTransactionsRequest
-	18, // 64: streambus.v1.TransactionService.EndTransaction:input_type -> streambus.v1.EndTransactionRequest
-	20, // 65: streambus.v1.KeyService.GetKey:input_type -> streambus.v1.GetKeyRequest
-	22, // 66: streambus.v1.KeyService.PutKey:input_type -> streambus.v1.PutKeyRequest
-	24, // 67: streambus.v1.KeyService.ListKeys:input_type -> streambus.v1.ListKeysRequest
-	29, // 68: streambus.v1.StreamService.CreateStream:input_type -> streambus.v1.CreateStreamRequest
-	31, // 69: streambus.v1.StreamService.AppendStream:input_type -> streambus.v1.AppendStreamRequest
-	33, // 70: streambus.v1.StreamService.ReadStream:input_type -> streambus.v1.ReadStreamRequest
-	35, // 71: streambus.v1.StreamService.DescribeStream:input_type -> streambus.v1.DescribeStreamRequest
-	37, // 72: streambus.v1.StreamService.DeleteStream:input_type -> streambus.v1.DeleteStreamRequest
-	39, // 73: streambus.v1.AdminService.CreateTopic:input_type -> streambus.v1.CreateTopicRequest
-	41, // 74: streambus.v1.AdminService.AlterTopic:input_type -> streambus.v1.AlterTopicRequest
-	43, // 75: streambus.v1.AdminService.DeleteTopic:input_type -> streambus.v1.DeleteTopicRequest
-	45, // 76: streambus.v1.AdminService.DescribeTopic:input_type -> streambus.v1.DescribeTopicRequest
-	47, // 77: streambus.v1.AdminService.ListTopics:input_type -> streambus.v1.ListTopicsRequest
-	49, // 78: streambus.v1.AdminService.ListGroups:input_type -> streambus.v1.ListGroupsRequest
-	51, // 79: streambus.v1.AdminService.DescribeGroup:input_type -> streambus.v1.DescribeGroupRequest
-	53, // 80: streambus.v1.AdminService.ResetOffsets:input_type -> streambus.v1.ResetOffsetsRequest
-	55, // 81: streambus.v1.AdminService.DeleteGroup:input_type -> streambus.v1.DeleteGroupRequest
-	57, // 82: streambus.v1.AdminService.DescribeCluster:input_type -> streambus.v1.DescribeClusterRequest
-	5,  // 83: streambus.v1.RecordService.Send:output_type -> streambus.v1.SendResponse
-	7,  // 84: streambus.v1.RecordService.Produce:output_type -> streambus.v1.ProduceResponse
-	11, // 85: streambus.v1.RecordService.Subscribe:output_type -> streambus.v1.SubscribeResponse
-	14, // 86: streambus.v1.RecordService.Consume:output_type -> streambus.v1.ConsumeResponse
-	17, // 87: streambus.v1.TransactionService.InitTransactions:output_type -> streambus.v1.InitTransactionsResponse
-	19, // 88: streambus.v1.TransactionService.EndTransaction:output_type -> streambus.v1.EndTransactionResponse
-	21, // 89: streambus.v1.KeyService.GetKey:output_type -> streambus.v1.GetKeyResponse
-	23, // 90: streambus.v1.KeyService.PutKey:output_type -> streambus.v1.PutKeyResponse
-	25, // 91: streambus.v1.KeyService.ListKeys:output_type -> streambus.v1.ListKeysResponse
-	30, // 92: streambus.v1.StreamService.CreateStream:output_type -> streambus.v1.CreateStreamResponse
-	32, // 93: streambus.v1.StreamService.AppendStream:output_type -> streambus.v1.AppendStreamResponse
-	34, // 94: streambus.v1.StreamService.ReadStream:output_type -> streambus.v1.ReadStreamResponse
-	36, // 95: streambus.v1.StreamService.DescribeStream:output_type -> streambus.v1.DescribeStreamResponse
-	38, // 96: streambus.v1.StreamService.DeleteStream:output_type -> streambus.v1.DeleteStreamResponse
-	40, // 97: streambus.v1.AdminService.CreateTopic:output_type -> streambus.v1.CreateTopicResponse
-	42, // 98: streambus.v1.AdminService.AlterTopic:output_type -> streambus.v1.AlterTopicResponse
-	44, // 99: streambus.v1.AdminService.DeleteTopic:output_type -> streambus.v1.DeleteTopicResponse
-	46, // 100: streambus.v1.AdminService.DescribeTopic:output_type -> streambus.v1.DescribeTopicResponse
-	48, // 101: streambus.v1.AdminService.ListTopics:output_type -> streambus.v1.ListTopicsResponse
-	50, // 102: streambus.v1.AdminService.ListGroups:output_type -> streambus.v1.ListGroupsResponse
-	52, // 103: streambus.v1.AdminService.DescribeGroup:output_type -> streambus.v1.DescribeGroupResponse
-	54, // 104: streambus.v1.AdminService.ResetOffsets:output_type -> streambus.v1.ResetOffsetsResponse
-	56, // 105: streambus.v1.AdminService.DeleteGroup:output_type -> streambus.v1.DeleteGroupResponse
-	58, // 106: streambus.v1.AdminService.DescribeCluster:output_type -> streambus.v1.DescribeClusterResponse
-	83, // [83:107] is the sub-list for method output_type
-	59, // [59:83] is the sub-list for method input_type
-	59, // [59:59] is the sub-list for extension type_name
-	59, // [59:59] is the sub-list for extension extendee
-	0,  // [0:59] is the sub-list for field type_name
+	81, // 30: streambus.v1.ConsumeResponse.assignment:type_name -> streambus.v1.ConsumeResponse.Assignment
+	0,  // 31: streambus.v1.GetKeyResponse.record:type_name -> streambus.v1.Record
+	0,  // 32: streambus.v1.PutKeyRequest.record:type_name -> streambus.v1.Record
+	0,  // 33: streambus.v1.ListKeysResponse.records:type_name -> streambus.v1.Record
+	28, // 34: streambus.v1.StreamState.lifetime:type_name -> streambus.v1.Lifetime
+	26, // 35: streambus.v1.CreateStreamRequest.name:type_name -> streambus.v1.StreamName
+	28, // 36: streambus.v1.CreateStreamRequest.lifetime:type_name -> streambus.v1.Lifetime
+	27, // 37: streambus.v1.CreateStreamResponse.state:type_name -> streambus.v1.StreamState
+	26, // 38: streambus.v1.AppendStreamRequest.name:type_name -> streambus.v1.StreamName
+	84, // 39: streambus.v1.AppendStreamRequest.writer:type_name -> streambus.v1.AppendStreamRequest.Writer
+	27, // 40: streambus.v1.AppendStreamResponse.state:type_name -> streambus.v1.StreamState
+	26, // 41: streambus.v1.ReadStreamRequest.name:type_name -> streambus.v1.StreamName
+	26, // 42: streambus.v1.DescribeStreamRequest.name:type_name -> streambus.v1.StreamName
+	27, // 43: streambus.v1.DescribeStreamResponse.state:type_name -> streambus.v1.StreamState
+	26, // 44: streambus.v1.DeleteStreamRequest.name:type_name -> streambus.v1.StreamName
+	85, // 45: streambus.v1.CreateTopicRequest.configs:type_name -> streambus.v1.CreateTopicRequest.ConfigsEntry
+	86, // 46: streambus.v1.AlterTopicRequest.configs:type_name -> streambus.v1.AlterTopicRequest.ConfigsEntry
+	87, // 47: streambus.v1.DescribeTopicResponse.configs:type_name -> streambus.v1.DescribeTopicResponse.ConfigsEntry
+	88, // 48: streambus.v1.DescribeTopicResponse.partitions:type_name -> streambus.v1.DescribeTopicResponse.Partition
+	89, // 49: streambus.v1.DescribeGroupResponse.partitions:type_name -> streambus.v1.DescribeGroupResponse.Lag
+	8,  // 50: streambus.v1.ResetOffsetsRequest.to:type_name -> streambus.v1.Start
+	9,  // 51: streambus.v1.ResetOffsetsResponse.offsets:type_name -> streambus.v1.Offsets
+	61, // 52: streambus.v1.ProduceRequest.Open.marks:type_name -> streambus.v1.ProduceRequest.Open.MarksEntry
+	0,  // 53: streambus.v1.ProduceRequest.Append.records:type_name -> streambus.v1.Record
+	3,  // 54: streambus.v1.ProduceResponse.Appended.places:type_name -> streambus.v1.Places
+	66, // 55: streambus.v1.ProduceResponse.Resend.refusals:type_name -> streambus.v1.ProduceResponse.Refusal
+	15, // 56: streambus.v1.ProduceResponse.Refusal.problem:type_name -> streambus.v1.Problem
+	71, // 57: streambus.v1.ConsumeRequest.Join.retry:type_name -> streambus.v1.ConsumeRequest.Retry
+	72, // 58: streambus.v1.ConsumeRequest.Join.finished:type_name -> streambus.v1.ConsumeRequest.Finished
+	83, // 59: streambus.v1.ConsumeResponse.Assignment.partitions:type_name -> streambus.v1.ConsumeResponse.Assignment.Partition
+	15, // 60: streambus.v1.ConsumeResponse.Enlisted.problem:type_name -> streambus.v1.Problem
+	4,  // 61: streambus.v1.RecordService.Send:input_type -> streambus.v1.SendRequest
+	6,  // 62: streambus.v1.RecordService.Produce:input_type -> streambus.v1.ProduceRequest
+	10, // 63: streambus.v1.RecordService.Subscribe:input_type -> streambus.v1.SubscribeRequest
+	13, // 64: streambus.v1.RecordService.Consume:input_type -> streambus.v1.ConsumeRequest
+	16, // 65: streambus.v1.TransactionService.InitTransactions:input_type -> streambus.v1.InitTransactionsRequest
+	18, // 66: streambus.v1.TransactionService.EndTransaction:input_type -> streambus.v1.EndTransactionRequest
+	20, // 67: streambus.v1.KeyService.GetKey:input_type -> streambus.v1.GetKeyRequest
+	22, // 68: streambus.v1.KeyService.PutKey:input_type -> streambus.v1.PutKeyRequest
+	24, // 69: streambus.v1.KeyService.ListKeys:input_type -> streambus.v1.ListKeysRequest
+	29, // 70: streambus.v1.StreamService.CreateStream:input_type -> streambus.v1.CreateStreamRequest
+	31, // 71: streambus.v1.StreamService.AppendStream:input_type -> streambus.v1.AppendStreamRequest
+	33, // 72: streambus.v1.StreamService.ReadStream:input_type -> streambus.v1.ReadStreamRequest
+	35, // 73: streambus.v1.StreamService.DescribeStream:input_type -> streambus.v1.DescribeStreamRequest
+	37, // 74: streambus.v1.StreamService.DeleteStream:input_type -> streambus.v1.DeleteStreamRequest
+	39, // 75: streambus.v1.AdminService.CreateTopic:input_type -> streambus.v1.CreateTopicRequest
+	41, // 76: streambus.v1.AdminService.AlterTopic:input_type -> streambus.v1.AlterTopicRequest
+	43, // 77: streambus.v1.AdminService.DeleteTopic:input_type -> streambus.v1.DeleteTopicRequest
+	45, // 78: streambus.v1.AdminService.DescribeTopic:input_type -> streambus.v1.DescribeTopicRequest
+	47, // 79: streambus.v1.AdminService.ListTopics:input_type -> streambus.v1.ListTopicsRequest
+	49, // 80: streambus.v1.AdminService.ListGroups:input_type -> streambus.v1.ListGroupsRequest
+	51, // 81: streambus.v1.AdminService.DescribeGroup:input_type -> streambus.v1.DescribeGroupRequest
+	53, // 82: streambus.v1.AdminService.ResetOffsets:input_type -> streambus.v1.ResetOffsetsRequest
+	55, // 83: streambus.v1.AdminService.DeleteGroup:input_type -> streambus.v1.DeleteGroupRequest
+	57, // 84: streambus.v1.AdminService.DescribeCluster:input_type -> streambus.v1.DescribeClusterRequest
+	5,  // 85: streambus.v1.RecordService.Send:output_type -> streambus.v1.SendResponse
+	7,  // 86: streambus.v1.RecordService.Produce:output_type -> streambus.v1.ProduceResponse
+	11, // 87: streambus.v1.RecordService.Subscribe:output_type -> streambus.v1.SubscribeResponse
+	14, // 88: streambus.v1.RecordService.Consume:output_type -> streambus.v1.ConsumeResponse
+	17, // 89: streambus.v1.TransactionService.InitTransactions:output_type -> streambus.v1.InitTransactionsResponse
+	19, // 90: streambus.v1.TransactionService.EndTransaction:output_type -> streambus.v1.EndTransactionResponse
+	21, // 91: streambus.v1.KeyService.GetKey:output_type -> streambus.v1.GetKeyResponse
+	23, // 92: streambus.v1.KeyService.PutKey:output_type -> streambus.v1.PutKeyResponse
+	25, // 93: streambus.v1.KeyService.ListKeys:output_type -> streambus.v1.ListKeysResponse
+	30, // 94: streambus.v1.StreamService.CreateStream:output_type -> streambus.v1.CreateStreamResponse
+	32, // 95: streambus.v1.StreamService.AppendStream:output_type -> streambus.v1.AppendStreamResponse
+	34, // 96: streambus.v1.StreamService.ReadStream:output_type -> streambus.v1.ReadStreamResponse
+	36, // 97: streambus.v1.StreamService.DescribeStream:output_type -> streambus.v1.DescribeStreamResponse
+	38, // 98: streambus.v1.StreamService.DeleteStream:output_type -> streambus.v1.DeleteStreamResponse
+	40, // 99: streambus.v1.AdminService.CreateTopic:output_type -> streambus.v1.CreateTopicResponse
+	42, // 100: streambus.v1.AdminService.AlterTopic:output_type -> streambus.v1.AlterTopicResponse
+	44, // 101: streambus.v1.AdminService.DeleteTopic:output_type -> streambus.v1.DeleteTopicResponse
+	46, // 102: streambus.v1.AdminService.DescribeTopic:output_type -> streambus.v1.DescribeTopicResponse
+	48, // 103: streambus.v1.AdminService.ListTopics:output_type -> streambus.v1.ListTopicsResponse
+	50, // 104: streambus.v1.AdminService.ListGroups:output_type -> streambus.v1.ListGroupsResponse
+	52, // 105: streambus.v1.AdminService.DescribeGroup:output_type -> streambus.v1.DescribeGroupResponse
+	54, // 106: streambus.v1.AdminService.ResetOffsets:output_type -> streambus.v1.ResetOffsetsResponse
+	56, // 107: streambus.v1.AdminService.DeleteGroup:output_type -> streambus.v1.DeleteGroupResponse
+	58, // 108: streambus.v1.AdminService.DescribeCluster:output_type -> streambus.v1.DescribeClusterResponse
+	85, // [85:109] is the sub-list for method output_type
+	61, // [61:85] is the sub-list for method input_type
+	61, // [61:61] is the sub-list for extension type_name
+	61, // [61:61] is the sub-list for extension extendee
+	0,  // [0:61] is the sub-list for field type_name
 }
 
 func init() { file_streambus_v1_streambus_proto_init() }
@@ -5707,6 +5857,7 @@ func file_streambus_v1_streambus_proto_init() {
 		(*ConsumeResponse_Revoke_)(nil),
 		(*ConsumeResponse_Enlisted_)(nil),
 		(*ConsumeResponse_Warning)(nil),
+		(*ConsumeResponse_Assignment_)(nil),
 	}
 	file_streambus_v1_streambus_proto_msgTypes[22].OneofWrappers = []any{
 		(*PutKeyRequest_IfOffset)(nil),
@@ -5716,14 +5867,14 @@ func file_streambus_v1_streambus_proto_init() {
 		(*Lifetime_TtlSeconds)(nil),
 		(*Lifetime_ExpiresAtMs)(nil),
 	}
-	file_streambus_v1_streambus_proto_msgTypes[87].OneofWrappers = []any{}
+	file_streambus_v1_streambus_proto_msgTypes[89].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_streambus_v1_streambus_proto_rawDesc), len(file_streambus_v1_streambus_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   88,
+			NumMessages:   90,
 			NumExtensions: 0,
 			NumServices:   5,
 		},

@@ -3,6 +3,7 @@
 // Send `authorization: Bearer TOKEN` if the broker has tokens. The status message of a failed call has the error's
 // name, what happened and the remedy. The trailers `streambus-error` and `streambus-remedy` (percent-encoded) repeat
 // two of these for programs. Only UNAVAILABLE is worth a retry.
+// Name your program with `streambus-client-name`. Messages may be compressed with gzip.
 // Times are milliseconds since 1970. An empty message in a stream is a sign of life: skip it.
 // docs/reference/writing-an-sdk.md has the rules for clients.
 
