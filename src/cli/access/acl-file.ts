@@ -42,6 +42,8 @@ export async function aclFileOf(bytes: Uint8Array, source: string): Promise<AclF
       for (const acl of aclsOfEntry(entry.fields)) {
         const doubt = doubtAbout(acl, entry.fields)
         if (doubt !== undefined) warnings.push(`${place}: this ACL has no effect: ${doubt}`)
+        const [hidden] = /(?! )[\p{Z}\p{Cf}]/u.exec(acl.principal + acl.name) ?? []
+        if (hidden !== undefined) warnings.push(`${place}: a name has the invisible character ${codePointOf(hidden)}`)
         acls.set(aclKeyOf(acl), acl)
       }
     } catch (error) {
@@ -68,6 +70,10 @@ function doubtAbout(acl: AclRow, given: GivenFields): string | undefined {
     if (given.pattern === undefined) throw new StreamBusError('USAGE', doubt)
     return doubt
   }
+}
+
+function codePointOf(character: string): string {
+  return `U+${character.codePointAt(0)!.toString(16).toUpperCase().padStart(4, '0')}`
 }
 
 function shortened(lines: readonly string[]): string[] {

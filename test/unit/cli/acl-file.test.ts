@@ -106,6 +106,11 @@ User:ops             *     CLUSTER           kafka-cluster  LITERAL             
     expect(lines.slice(19)).to.deep.equal(['acls:24: the header has 7 columns, but this row has 2', 'and 3 more'])
   })
 
+  it('warns of a no-break space, which would make a denial miss', async () => {
+    const { warnings } = await read(csv.replace('007', 'my\u00a0id'))
+    expect(warnings).to.deep.equal(['acls:3: a name has the invisible character U+00A0'])
+  })
+
   it('keeps an exported ACL that has no effect, with a warning', async () => {
     const useless = [topicAcl('a', ' shop.*')]
     const { acls: found, warnings } = await read(JSON.stringify({ acls: useless }))
