@@ -36,7 +36,7 @@ export async function aclFileOf(bytes: Uint8Array, source: string): Promise<AclF
   const entries = await aclEntriesOf(configText(bytes, source))
   for (const [index, entry] of entries.entries()) {
     const sharesLine = [entries[index - 1], entries[index + 1]].some((other) => other?.line === entry.line)
-    const place = `${source}:${entry.line}${sharesLine ? `: entry ${index + 1}` : ''}`
+    const place = entry.line === 0 ? source : `${source}:${entry.line}${sharesLine ? `: entry ${index + 1}` : ''}`
     try {
       if ('problem' in entry) throw new StreamBusError('USAGE', entry.problem)
       for (const acl of aclsOfEntry(entry.fields)) {

@@ -8,7 +8,7 @@ import { findLookalikeSpace } from '#src/broker/config/config-text.js'
 import { CsvRows } from '../records/csv-rows.js'
 import { fieldsOf, type GivenFields } from './acl-entry.js'
 
-/** An entry, or the reason why a part of the file isn't one. Lines count from 1. */
+/** An entry, or why a part of the file isn't one. Lines count from 1; with 0, the problem names it. */
 export type AclEntry = { readonly line: number } & ({ readonly fields: GivenFields } | { readonly problem: string })
 
 interface Line {
@@ -24,6 +24,8 @@ export async function aclEntriesOf(text: string): Promise<AclEntry[]> {
     .map((whole, index) => ({ line: index + 1, text: whole.trim() }))
     .filter((line) => line.text !== '' && !line.text.startsWith('#'))
   if (lines.length === 0) return [{ line: 1, problem: `the file is empty; expected ${formats}` }]
+  const foreign = lines.find((line) => /^(\/\/|```)/.test(line.text))
+  if (foreign !== undefined) return [{ line: foreign.line, problem: 'delete this line; only # begins a comment' }]
   if (lines.some((line) => /^(Current )?ACLs for /.test(line.text))) return kafkaEntries(lines)
   if (/^([[{]|-(\s|--|$)|"?\w+"?:(\s|$))/.test(lines[0]!.text)) return documentEntries(text)
   const start = lines.findIndex((line) => /principal/i.test(line.text) && /operation/i.test(line.text))
@@ -65,19 +67,19 @@ function documentEntries(text: string): AclEntry[] {
 }
 
 const kafkaResource =
-  /^Current ACLs for resource `ResourcePattern\(resourceType=(?<resource>\w+), name=(?<name>.*), patternType=(?<pattern>\w+)\)`:$/
-const kafkaRule =
-  /^\(principal=(?<principal>.*), host=(?<host>[^,]*), operation=(?<operation>\w+), permissionType=(?<permission>\w+)\)$/
+  /^Current ACLs for resource `ResourcePattern\(resourceType=(\w+), name=(.*), patternType=(\w+)\)`:$/
+const kafkaRule = /^\(principal=(.*), host=([^,]*), operation=(\w+), permissionType=(\w+)\)$/
+const kafkaFields = ['resource', 'name', 'pattern', 'principal', 'host', 'operation', 'permission']
 
 function kafkaEntries(lines: readonly Line[]): AclEntry[] {
   const entries: AclEntry[] = []
-  let scope: GivenFields | undefined
+  let scope: string[] | undefined
   for (const { line, text } of lines) {
-    const resource = kafkaResource.exec(text)?.groups
+    const resource = kafkaResource.exec(text)?.slice(1)
     scope = resource ?? scope
     if (resource !== undefined || text.startsWith('ACLs for principal `')) continue
-    const rule = kafkaRule.exec(text)?.groups
-    if (rule !== undefined && scope !== undefined) entries.push({ line, fields: { ...scope, ...rule } })
+    const rule = kafkaRule.exec(text)?.slice(1)
+    if (rule !== undefined && scope !== undefined) entries.push({ line, fields: zip(kafkaFields, [...scope, ...rule]) })
     else entries.push({ line, problem: 'expected a resource or one of its ACLs, as kafka-acls --list prints them' })
   }
   return entries
@@ -100,8 +102,7 @@ async function csvEntries(text: string, headerLine: number): Promise<AclEntry[]>
     return tableEntries(rows.map(({ line, cells }) => ({ line, cells: cells.map(decode) })))
   } catch (error) {
     if (!StreamBusError.is(error)) throw error
-    const [, line = headerLine, problem = error.message] = /^line (\d+): (.*)/.exec(error.message) ?? []
-    return [{ line: Number(line), problem }]
+    return [{ line: 0, problem: error.message }]
   }
 }
 

@@ -35,7 +35,8 @@ Current ACLs for resource \`ResourcePattern(resourceType=TRANSACTIONAL_ID, name=
 Current ACLs for resource \`ResourcePattern(resourceType=CLUSTER, name=kafka-cluster, patternType=LITERAL)\`:
 \t(principal=User:ops, host=*, operation=ALL, permissionType=ALLOW)
 `
-  const rpk = `PRINCIPAL            HOST  RESOURCE-TYPE     RESOURCE-NAME  RESOURCE-PATTERN-TYPE  OPERATION         PERMISSION  ERROR
+  const rpk = `
+PRINCIPAL            HOST  RESOURCE-TYPE     RESOURCE-NAME  RESOURCE-PATTERN-TYPE  OPERATION         PERMISSION  ERROR
 User:CN=zoë, O=shop  *     TOPIC             shop.          PREFIXED               DESCRIBE_CONFIGS  ALLOW       
 User:*               *     TRANSACTIONAL_ID  007            LITERAL                WRITE             DENY
 User:ops             *     CLUSTER           kafka-cluster  LITERAL                ALL               ALLOW
@@ -74,6 +75,7 @@ User:ops             *     CLUSTER           kafka-cluster  LITERAL             
   const refusals = [
     ['\n', 'acls:1: the file is empty'],
     ['hello', 'acls:1: expected JSON or YAML'],
+    ['// ours\n[]', 'acls:1: delete this line; only # begins a comment'],
     ['kind: KafkaUser', 'acls:1: found no single list of ACLs'],
     ['acls: []\nitems: []', 'acls:1: found no single list of ACLs'],
     ['acls: []\n---\nacls: []', 'acls:2: invalid JSON or YAML: a second document'],
@@ -91,10 +93,10 @@ User:ops             *     CLUSTER           kafka-cluster  LITERAL             
     [csv.replace('User:ops', 'RedpandaRole:ops'), 'acls:4: principal is "RedpandaRole:ops"'],
     [csv.replace('Topic', 'DelegationToken'), 'acls:2: resource is "DelegationToken"'],
     [csv.replaceAll('"', ''), 'acls:2: the header has 7 columns, but this row has 8'],
-    [csv.replace('User:ops', '"User:ops'), 'acls:4: a quote is never closed'],
+    [csv.replace('User:ops', '"User:ops'), 'acls: line 4: a quote is never closed'],
     [`User:a,Topic,LITERAL,a,Read,Deny,*\n${csv}`, 'acls:1: this ACL is above the header'],
     [kafka.replace('permissionType=DENY)', 'permissionTy'), 'acls:5: expected a resource or one of its ACLs'],
-    [rpk.replace('DENY', 'DENY  INVALID_REQUEST'), 'acls:3: the header has 7 columns'],
+    [rpk.replace('DENY', 'DENY  INVALID_REQUEST'), 'acls:4: the header has 7 columns'],
     ['PRINCIPAL  PERMISSION  OPERATION  RESOURCE  PATTERN  NAME', 'use the output of acl list --json'],
   ] as const
   it('is refused with the line and the cause', async () => {
