@@ -244,7 +244,9 @@ export class Broker implements ClusterAccess {
     this.archive?.serve(this.gateway.services)
     const { gateway } = this
     const kafkaAddresses = this.config.kafkaPort < 0 ? undefined : await this.startKafka(gateway)
-    const grpcPort = await gateway.openGrpc()
+    const grpcPort = await gateway.openGrpc((brokerId) => member?.control?.grpcAddressOf(brokerId))
+    const grpcAddress = grpcPort === undefined ? undefined : grpcAddressOf(this.config, grpcPort, security.tls)
+    if (grpcAddress !== undefined) member?.control?.announceGrpc(grpcAddress)
     this.scrubber = new Scrubber(this.config, this.dataFolder, this.jobPool, log, (count) => {
       gateway.health.damagedSegments = count
     })
@@ -256,7 +258,7 @@ export class Broker implements ClusterAccess {
       url: localUrlOf(this.config.host, port, security.tls),
       advertisedUrl: advertisedUrlOf(this.config, port, security.tls),
       kafkaAddresses,
-      grpcAddress: grpcPort === undefined ? undefined : grpcAddressOf(this.config, grpcPort, security.tls),
+      grpcAddress,
       clusterId: metadata.image.clusterId,
       brokerId: this.config.brokerId,
       clusterBrokers: member && metadata.image.brokers.map(({ brokerId }) => brokerId),

@@ -7,6 +7,7 @@ import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { advertisedAddresses } from '#core/frontend/workers/advertised.js'
 import { checkClusterConfig } from './cluster/cluster-config.js'
 import { checkFrontEnd } from './gateway/front-end-rule.js'
+import { grpcAddressOf } from './config/advertised-names.js'
 import { ConfigError } from './config/config-problems.js'
 import { checkListener } from './config/listener-rule.js'
 import { type Log, silentLog } from './process/log-sink.js'
@@ -33,7 +34,7 @@ export interface StartVerdict {
 const rules: readonly (readonly [check: string, rule: (config: BrokerConfig) => string | void])[] = [
   ['listener', checkListener],
   ['configuration', (config) => (config.clusterPeers.length > 0 ? checkClusterConfig(config) : undefined)],
-  ['configuration', checkKafkaAddresses],
+  ['configuration', checkAdvertisedAddresses],
   ['configuration', checkPortsDiffer],
   ['configuration', (config) => void archiveKeyOf(config)],
   ['front end', checkFrontEnd],
@@ -72,10 +73,11 @@ export async function checkStart(config: BrokerConfig, log: Log): Promise<Securi
   return security!
 }
 
-function checkKafkaAddresses(config: BrokerConfig): void {
-  if (config.kafkaPort < 0) return
+function checkAdvertisedAddresses(config: BrokerConfig): void {
   try {
-    advertisedAddresses(config, { internal: config.kafkaPort, external: config.kafkaExternalPort })
+    grpcAddressOf(config, config.grpcPort > 0 ? config.grpcPort : 10_400, undefined)
+    if (config.kafkaPort >= 0)
+      advertisedAddresses(config, { internal: config.kafkaPort, external: config.kafkaExternalPort })
   } catch (error) {
     const { message, remedy } = StreamBusError.from(error)
     throw new ConfigError([{ place: '', message }], remedy)

@@ -5,6 +5,7 @@
 import { expect } from 'chai'
 import { TestCluster, until } from '../support/cluster-fixture.js'
 import { failureOf, GrpcClient } from '../support/grpc-client.js'
+import { live } from '../support/grpc-program.js'
 
 describe('gRPC in a cluster', () => {
   const topic = 'orders'
@@ -34,6 +35,27 @@ describe('gRPC in a cluster', () => {
     )
     for (const answer of answers) expect(answer[5].appended.places.offsets).to.deep.equal([4, 4, 4])
     expect(await retried(() => clients[1]!.read(topic))).to.have.length(15)
+  })
+
+  it('gives the gRPC addresses of all brokers at each of them', async () => {
+    const all = [0, 1, 2].map((id) => cluster.broker(id).grpcAddress)
+    for (const client of clients) {
+      await until(async () => (await client.ask('DescribeCluster')).grpcAddresses.length === 3)
+      expect((await client.ask('DescribeCluster')).grpcAddresses).to.have.members(all)
+    }
+  })
+
+  it('counts the crashes of a program that comes back at another broker each time', async () => {
+    for (const name of ['jobs', 'jobs.dead']) await clients[0]!.ask('CreateTopic', { name })
+    for (const client of clients) await until(async () => (await failureOf(client.read('jobs.dead'))).status === 0)
+    await retried(() => clients[0]!.fill('jobs', ['a', 'crash', 'b']).then(() => true))
+    const join = { group: 'jobs', topics: ['jobs'], retry: { attempts: 3, deadLetterTopic: 'jobs.dead' } }
+    const letters = () => retried(() => clients[0]!.values('jobs.dead'))
+    const isDone = async () => (await letters()).length > 0
+    let crashes = 0
+    while ((await live(clients[crashes % 3]!, join, isDone)).crashedIn !== undefined) expect(++crashes).to.be.below(20)
+    expect(crashes).to.be.at.least(6)
+    expect(await letters()).to.deep.equal(['crash'])
   })
 
   it('names the bad records at every broker, also at those that forward the batch', async () => {

@@ -12,7 +12,7 @@ import type { Sdk } from './sdk.js'
 import { numbers, Stage, temporaryFolder } from './stage.js'
 
 /** Replaces a file in one step, and returns its path. */
-function save(text: string, path = join(temporaryFolder(), 'file')): string {
+export function save(text: string, path = join(temporaryFolder(), 'file')): string {
   writeFileSync(`${path}.new`, text, { mode: 0o600 })
   renameSync(`${path}.new`, path)
   return path

@@ -38,6 +38,33 @@ export async function poisonInTransform(sdk: Sdk): Promise<void> {
   await expectCopiedOnce(stage, transformer, 'copiers')
 }
 
+export async function crashingRecord(sdk: Sdk): Promise<void> {
+  const stage = await Stage.broker(3)
+  const values = [...numbers(0, 7), 'crash', ...numbers(8, 22)]
+  await stage.write(values)
+  const lives: Driver[] = []
+  do {
+    expect(lives.length, 'crashes').to.be.below(10)
+    const life = sdk.drive(`consume ${stage.grpc} workers tasks dead 10`, { DRIVER_INSTANCE_ID: 'only' })
+    lives.push(life)
+    await life.until(
+      'it crashes or is done',
+      async () => (await stage.committed('workers')) === values.length || !life.isRunning,
+    )
+    life.child.stdin.end()
+    expect(await life.ended, life.report).to.be.oneOf([0, 3])
+  } while ((await lives.at(-1)!.ended) === 3)
+  const attempts = lives
+    .flatMap((life) => life.lines('begin'))
+    .filter((words) => words[4] === 'crash')
+    .map((words) => words[3])
+  expect([...new Set(attempts)], 'attempts count across restarts').to.deep.equal(['1', '2', '3'])
+  const letters = (await stage.read('dead')).map(({ value, header }) => [value, header('dead-letter-attempts')])
+  expect(letters).to.deep.equal([['crash', '3']])
+  const ended = new Set(lives.flatMap((life) => life.values('end')))
+  expect([...ended]).to.have.members(values.filter((value) => value !== 'crash'))
+}
+
 async function expectLetterAndRedrive(stage: Stage, member: Driver, group: string, offset: number): Promise<void> {
   const names = ['topic', 'partition', 'offset', 'group', 'attempts']
   const letters = async (): Promise<string[][]> =>

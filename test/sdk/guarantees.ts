@@ -67,3 +67,18 @@ async function finishGroup(stage: Stage, member: Driver, group: string): Promise
   await member.finish()
   return records
 }
+
+/** The hooks of each partition alternate, and its records lie between them. The member must have stopped. */
+export function expectHooksInOrder(member: Driver): void {
+  const kindsByPartition = new Map<string, string[]>()
+  for (const line of member.stdout.trimEnd().split('\n')) {
+    const [kind, topic, partition] = line.split(' ')
+    if (kind === 'error') continue
+    const place = `${topic}-${partition}`
+    kindsByPartition.set(place, [...(kindsByPartition.get(place) ?? []), kind!])
+  }
+  for (const [place, kinds] of kindsByPartition) {
+    const outline = `${kinds.join(' ')} `.replace(/((batch|begin|end) )+/g, 'work ')
+    expect(outline, `the hooks of ${place}`).to.match(/^(assigned (work )?(revoked|lost) )+$/)
+  }
+}

@@ -5,7 +5,8 @@
 import { AssertionError, expect } from 'chai'
 import { skipWithout } from '../kafka/program.js'
 import { expiredToken, mutualTls } from './access.js'
-import { large, poisonInConsume, poisonInTransform, refusedBySchema, tooLarge } from './bad-records.js'
+import { crashingRecord, large, poisonInConsume, poisonInTransform, refusedBySchema, tooLarge } from './bad-records.js'
+import { compression, failedConnect, oneAddress } from './connecting.js'
 import {
   consumeThroughCuts,
   frozenConnection,
@@ -15,6 +16,7 @@ import {
   transformBacklog,
   transformThroughCuts,
 } from './outages.js'
+import { hooks, poisonInBatch, startTime } from './reading.js'
 import { rebalance } from './rebalance.js'
 import { buildTimeoutMs, languages, Sdk } from './sdk.js'
 import { cleanUp, Stage, temporaryFolder } from './stage.js'
@@ -35,6 +37,13 @@ const scenarios = {
   'sends and reads a record of 5 MiB': large,
   'replaces an expired token, and fails without a fresh one': expiredToken,
   'uses TLS with a client certificate, and checks the broker': mutualTls,
+  'fails over from one address, or warns and times out without discovery': oneAddress,
+  'compresses in both directions': compression,
+  'fails to connect with a wrong port, a silent address or a bad name': failedConnect,
+  'starts at a time': startTime,
+  'isolates a failing record in a batch': poisonInBatch,
+  'calls its hooks for partitions, and shows its name': hooks,
+  'makes a dead letter of a record that crashes the program': crashingRecord,
 }
 
 const toolchains = { go: ['go'], java: ['javac', 'mvn'], python: ['python3'], rust: ['cargo'] }
@@ -58,6 +67,12 @@ for (const language of languages) {
       for (const task of ['test', 'readme']) {
         it(task, async () => sdk.task(task, { STREAMBUS_TEST_SERVER: (await Stage.broker(1)).grpc }))
       }
+      it('schemas', async () => {
+        const { grpc, server } = await Stage.broker(1)
+        const registry = `${server.replace(/^ws/, 'http')}/v1/registry`
+        const output = await sdk.task('schemas', { STREAMBUS_TEST_SERVER: grpc, STREAMBUS_TEST_REGISTRY: registry })
+        expect(output.split('\n')).to.contain('a-1 1250')
+      })
     })
 
     describe('behaviour', () => {

@@ -48,6 +48,8 @@ export class Stage {
   readonly server: string
   /** The gRPC addresses, separated by commas. */
   readonly grpc: string
+  /** The address of the Kafka port, if the broker has one. */
+  kafka = ''
   private readonly producer: Producer
   private readonly partitions: number
 
@@ -64,7 +66,9 @@ export class Stage {
     const broker = await startBroker({ ...config, port: 0, dataFolder: temporaryFolder(), ...options })
     cleanUps.push(() => broker.close())
     const client = await connect({ server: broker.url, ...access })
-    return new Stage(client, broker.url, broker.grpcAddress!, partitions).createTopics(1)
+    const stage = new Stage(client, broker.url, broker.grpcAddress!, partitions)
+    if (options.kafkaPort !== undefined) stage.kafka = broker.kafkaAddress
+    return stage.createTopics(1)
   }
 
   static async cluster(partitions: number): Promise<{ stage: Stage; cluster: LocalCluster }> {

@@ -3,6 +3,7 @@
  * Runs on: the test process.
  */
 import { type ClientHttp2Session, type ClientHttp2Stream, connect, type SecureClientSessionOptions } from 'node:http2'
+import { gunzipSync } from 'node:zlib'
 import {
   type DescMessage,
   type DescMethod,
@@ -74,7 +75,8 @@ export class BareCall {
     stream.on('data', (chunk: Buffer) => {
       for (rest = Buffer.concat([rest, chunk]); rest.length >= 5 && rest.length >= 5 + rest.readUInt32BE(1); ) {
         const end = 5 + rest.readUInt32BE(1)
-        const json = toJson(output, fromBinary(output, rest.subarray(5, end)), { alwaysEmitImplicit: true })
+        const body = rest[0] === 1 ? gunzipSync(rest.subarray(5, end)) : rest.subarray(5, end)
+        const json = toJson(output, fromBinary(output, body), { alwaysEmitImplicit: true })
         this.messages.push(converted(output, json, 'base64', 'latin1'))
         rest = rest.subarray(end)
       }

@@ -654,7 +654,7 @@ export const limitTable: Readonly<Record<string, readonly LimitRow[]>> = {
   ],
   'gRPC': [
     {
-      what: 'One message',
+      what: 'One message, compressed or inflated',
       limit: `${bytes(fixedLimits.grpcMessageBytes)}; ${bytes(fixedLimits.grpcPublicMessageBytes)} for health and `
         + 'reflection',
       effect: '`MESSAGE_TOO_LARGE` ends the call, before the message is read.',

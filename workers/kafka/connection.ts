@@ -33,6 +33,7 @@ import { Login } from './login.js'
 import { RequestClock } from './request-clock.js'
 import { type Pending, ResponseQueue } from './response-queue.js'
 import type { Origin } from './servers.js'
+import { isHttp2Preface, StrayGrpcClient } from './stray-grpc-client.js'
 import { WrongBrokerDetector } from './wrong-broker-detector.js'
 
 /** The memory of the objects for one element of a request and its response. */
@@ -96,6 +97,7 @@ export class KafkaConnection implements KafkaCaller, Connection {
   private lane: ConnectionLane | undefined
   /** Set while a shard has the socket, or is about to get it. No request starts here meanwhile. */
   private loan: Loan | undefined
+  private stray: StrayGrpcClient | undefined
 
   constructor(broker: KafkaThread, socket: Socket, origin: Origin) {
     this.broker = broker
@@ -212,6 +214,10 @@ export class KafkaConnection implements KafkaCaller, Connection {
 
   private receive(chunk: Uint8Array): void {
     if (this.isClosed) return
+    if (this.traffic.receivedBytes === 0 && isHttp2Preface(chunk)) {
+      this.stray ??= new StrayGrpcClient(this.socket, () => this.drop('protocol', 'a gRPC client needs grpcPort'))
+    }
+    if (this.stray !== undefined) return this.stray.receive(chunk)
     if (this.loan?.isLent === true) return this.dropFor(new Error('a socket was read while a shard had it'))
     if (this.heldBytes === 0) this.progressMs = performance.now()
     this.broker.metrics.received(chunk.length)

@@ -84,13 +84,16 @@ export class Servers {
       )
     }
     const rules = { requestCert: tls.ca !== undefined, handshakeTimeout: fixedLimits.helloTimeoutMs }
-    const server = new TlsServer({ ...socketOptions, ...contextOf(tls), ...rules }, (socket) => {
-      this.onHandshakeEnd.get(keyOf(socket))?.()
-      const name: unknown = socket.authorized ? socket.getPeerCertificate().subject?.CN : undefined
-      const certificateName = typeof name === 'string' ? name : undefined
-      socket.disableRenegotiation()
-      accept(socket, { listener, remoteAddress: addressOf(socket), certificateName })
-    })
+    const server = new TlsServer(
+      { ...socketOptions, ...contextOf(tls), ...rules, ALPNCallback: protocolFor },
+      (socket) => {
+        this.onHandshakeEnd.get(keyOf(socket))?.()
+        const name: unknown = socket.authorized ? socket.getPeerCertificate().subject?.CN : undefined
+        const certificateName = typeof name === 'string' ? name : undefined
+        socket.disableRenegotiation()
+        accept(socket, { listener, remoteAddress: addressOf(socket), certificateName })
+      },
+    )
     server.on('connection', (socket: Socket) => (this.isOpen ? this.beginHandshake(socket) : socket.resetAndDestroy()))
     return server.on('tlsClientError', ({ code, message }: NodeJS.ErrnoException, socket) => {
       const hint = /UNKNOWN_CA|CERTIFICATE/.test(code ?? '')
@@ -118,6 +121,11 @@ export class Servers {
     this.handshakes.delete(surplus, addressOf(surplus))
     surplus.destroy()
   }
+}
+
+/** Kafka clients offer no protocol. A stray gRPC client needs h2 to get its error, and no other offer is refused. */
+function protocolFor({ protocols }: { protocols: string[] }): string | undefined {
+  return protocols.includes('h2') ? 'h2' : protocols[0]
 }
 
 /** The cast is needed because the core, which declares the message, has no Node.js types. */

@@ -58,6 +58,9 @@ export const brokerConfigTable = {
   grpcPortOffset: integerRow(0, 0, 65_535, 'count',
     'For development: without a grpcPort, serve gRPC on port plus this number, or on any free port if that one is '
     + 'taken. 0 turns this off.'),
+  grpcAdvertisedAddress: stringRow('',
+    'HOST or HOST:PORT at which SDKs reach grpcPort. They learn it from any broker of the cluster. By default it is '
+    + 'advertisedHost, or else host.'),
   kafkaPort: integerRow(-1, -1, 65_535, 'count',
     'The port for Kafka clients, usually 9092; see ' +
       'docs/kafka/compatibility.md. -1 turns it off, and 0 takes any free port.'),

@@ -31,6 +31,8 @@ export interface BrokerReport {
   readonly failingLinks?: readonly FailingLink[] | undefined
   /** Absent if the broker has no Kafka listener. */
   readonly kafka?: KafkaAddresses | undefined
+  /** HOST:PORT for gRPC clients. Absent if gRPC is off, or if the release is older than 0.24. */
+  readonly grpc?: string | undefined
   /** Present while the broker has two secrets: the brokers that have proved the same two, in the same order. */
   readonly sameSecretsAs?: readonly number[] | undefined
   readonly storageId: string
@@ -89,6 +91,7 @@ const address = objectOf({ host: isText, port: isCount })
 export const isBrokerReport = objectOf({
   failingLinks: maybe(listOf(objectOf({ brokerId: isCount, fault: isText, via: maybe(isCount) }))),
   kafka: maybe(objectOf({ internal: address, external: maybe(address) })),
+  grpc: maybe(isText),
   sameSecretsAs: maybe(listOf(isCount)),
   storageId: isText,
   release: isText,

@@ -1,5 +1,5 @@
 /**
- * The addresses to which a broker sends Kafka clients.
+ * The addresses to which a broker sends Kafka clients and SDKs.
  * Runs on: main, Kafka worker. Touches: nothing.
  */
 import type { HostAndPort, KafkaAddresses } from '#core/cluster/reports/broker-report.js'
@@ -15,9 +15,10 @@ export function advertisedAddresses(config: BrokerConfig, ports: KafkaPorts): Ka
   return { internal, external: addressOf(config, 'kafkaExternalAddress', { host: '', port: ports.external }) }
 }
 
-function addressOf(
+/** Throws INVALID_CONFIG. */
+export function addressOf(
   config: BrokerConfig,
-  key: 'kafkaAdvertisedAddress' | 'kafkaExternalAddress',
+  key: 'kafkaAdvertisedAddress' | 'kafkaExternalAddress' | 'grpcAdvertisedAddress',
   usual: HostAndPort,
 ): HostAndPort {
   const text = config[key]

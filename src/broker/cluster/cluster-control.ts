@@ -82,6 +82,14 @@ export class ClusterControl {
     this.exchange.announceKafka(addresses)
   }
 
+  announceGrpc(address: string): void {
+    this.exchange.announceGrpc(address)
+  }
+
+  grpcAddressOf(brokerId: number): string | undefined {
+    return this.exchange.grpcAddressOf(brokerId)
+  }
+
   kafkaAddressesOf(brokerId: number): KafkaAddresses | undefined {
     return this.exchange.reports.get(brokerId)?.report?.kafka
   }

@@ -42,6 +42,8 @@ export class ReportExchange {
   private hasChanges = true
   private hasOwnChanges = true
   private kafka: KafkaAddresses | undefined
+  /** By broker id. A broker that is down keeps its address, because clients may need it when it is back. */
+  private readonly grpc = new Map<number, string | undefined>()
 
   constructor(options: ExchangeOptions) {
     this.options = options
@@ -75,6 +77,15 @@ export class ReportExchange {
   announceKafka(addresses: KafkaAddresses): void {
     this.kafka = addresses
     this.send(this.ownReport())
+  }
+
+  announceGrpc(address: string): void {
+    this.grpc.set(this.options.brokerId, address)
+    this.send(this.ownReport())
+  }
+
+  grpcAddressOf(brokerId: number): string | undefined {
+    return this.grpc.get(brokerId)
   }
 
   takeReport(report: ShardReport): void {
@@ -125,6 +136,7 @@ export class ReportExchange {
   private keep(brokerId: number, report: BrokerReport): boolean {
     const before = this.sightings.get(brokerId)?.report
     this.sightings.set(brokerId, { report, seenMs: this.options.nowMs() })
+    this.grpc.set(brokerId, report.grpc)
     const content = JSON.stringify([report.shards, report.kafka, report.failingLinks, report.sameSecretsAs])
     if (before !== undefined && content === this.contents.get(brokerId)) return false
     this.contents.set(brokerId, content)
@@ -156,7 +168,9 @@ export class ReportExchange {
       .links()
       .flatMap(({ brokerId, fault, via }) => (fault === undefined ? [] : [{ brokerId, fault, via }]))
     const sameSecretsAs = this.options.peers.sameSecretsAs?.()
+    const grpc = this.grpc.get(this.options.brokerId)
     return {
+      ...(grpc && { grpc }),
       ...(sameSecretsAs && { sameSecretsAs }),
       ...(failingLinks.length > 0 && { failingLinks }),
       ...(this.kafka && { kafka: this.kafka }),

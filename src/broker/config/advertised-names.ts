@@ -3,11 +3,15 @@
  * Runs on: main, the command line. Touches: nothing.
  */
 import type { BrokerConfig } from '#core/base/config/broker-config.js'
-import { addressText } from '#core/frontend/workers/advertised.js'
+import { addressOf, addressText } from '#core/frontend/workers/advertised.js'
 import type { TlsMaterial } from '../gateway/transport.js'
 
 export function isWildcard(host: string): boolean {
   return ['0.0.0.0', '::', '[::]'].includes(host)
+}
+
+export function hostOf(address: string): string {
+  return address.replace(/^\[|\]?(:\d+)?$/g, '')
 }
 
 /**
@@ -15,11 +19,11 @@ export function isWildcard(host: string): boolean {
  */
 export function advertisedNames(config: BrokerConfig): string[] {
   const { host, advertisedHost, clusterPeers, kafkaPort, kafkaExternalPort } = config
-  const hostOf = (address: string) => address.replace(/^\[|\]?(:\d+)?$/g, '')
   const names = [
     advertisedHost || (clusterPeers.length > 0 ? host : ''),
     kafkaPort < 0 ? '' : hostOf(config.kafkaAdvertisedAddress) || advertisedHost || host,
     kafkaExternalPort < 0 ? '' : hostOf(config.kafkaExternalAddress),
+    hostOf(config.grpcAdvertisedAddress),
   ]
   return [...new Set(names)].filter((name) => name !== '' && !isWildcard(name))
 }
@@ -42,7 +46,10 @@ export function localUrlOf(listeningHost: string, port: number, tls: TlsMaterial
   return `${tls === undefined ? 'ws' : 'wss'}://${addressText({ host, port })}`
 }
 
+/** Throws INVALID_CONFIG. */
 export function grpcAddressOf(config: BrokerConfig, port: number, tls: TlsMaterial | undefined): string {
+  if (config.grpcAdvertisedAddress !== '')
+    return addressText(addressOf(config, 'grpcAdvertisedAddress', { host: '', port }))
   const url = advertisedUrlOf({ ...config, advertisedPort: 0 }, port, tls) ?? localUrlOf(config.host, port, tls)
   return url.replace(/^wss?:\/\//, '')
 }

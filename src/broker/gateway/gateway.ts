@@ -159,7 +159,7 @@ export class Gateway {
   private readonly observer: Observer
   private readonly tunnelBacklog = new Backlog()
   /** Undefined if gRPC is off. */
-  private grpcOptions: GrpcOptions | undefined
+  private grpcOptions: Omit<GrpcOptions, 'addressOf'> | undefined
   private grpc: GrpcListener | undefined
   private connectionsOpened = 0
   private sweep: NodeJS.Timeout | undefined
@@ -447,10 +447,10 @@ export class Gateway {
   }
 
   /** Resolves with gRPC's port, or undefined if it is off. Throws ADDRESS_IN_USE. */
-  async openGrpc(): Promise<number | undefined> {
+  async openGrpc(addressOf: GrpcOptions['addressOf']): Promise<number | undefined> {
     if (this.grpcOptions === undefined) return undefined
     const { GrpcListener } = await import('../grpc/grpc-listener.js')
-    this.grpc = new GrpcListener(this.grpcOptions)
+    this.grpc = new GrpcListener({ ...this.grpcOptions, addressOf })
     return this.grpc.listen(this.config)
   }
 

@@ -7,6 +7,7 @@ import type { createServer, Http2Server, Http2ServerRequest, Http2ServerResponse
 import { createRequire } from 'node:module'
 import type { TLSSocket } from 'node:tls'
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
+import { wrongPortHeaders } from '#core/frontend/connections/wrong-port.js'
 import type { NodeConnection } from './node-connection.js'
 import { NodeExchange } from './node-exchange.js'
 import { isApiPath, lingerMs } from './transport.js'
@@ -64,6 +65,10 @@ export class Http2Sessions {
       served.openCount--
       served.pageCount -= pages
     })
+    if (pages > 0 && !stream.closed && request.headers['content-type']?.startsWith('application/grpc')) {
+      stream.respond(wrongPortHeaders('main port'), { endStream: true })
+      return void request.resume()
+    }
     this.serve(new NodeExchange(request, response, served.connection))
   }
 

@@ -6,6 +6,7 @@ import type { BrokerConfig } from '#core/base/config/broker-config.js'
 import { isLoopbackAddress, isLoopbackName } from '#core/frontend/auth/addresses.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { tunnelSubprotocol } from '#core/wire/protocol/tunnel-frame.js'
+import { hostOf } from '../config/advertised-names.js'
 import type { UpgradeRequest } from './transport.js'
 
 export const binarySubprotocol = 'streambus.v1'
@@ -40,6 +41,7 @@ export const closeCodes = {
 
 type OriginPolicyConfig = Pick<BrokerConfig, 'host' | 'allowedHosts' | 'allowedOrigins'> & {
   readonly advertisedHost?: string
+  readonly grpcAdvertisedAddress?: string
 }
 
 export class OriginPolicy {
@@ -61,6 +63,7 @@ export class OriginPolicy {
   reconfigure(): void {
     const { config } = this
     const hosts = [...config.allowedHosts, config.host, config.advertisedHost || config.host]
+    if (config.grpcAdvertisedAddress) hosts.push(hostOf(config.grpcAdvertisedAddress))
     this.hosts = new Set(hosts.map((host) => host.toLowerCase()))
     this.origins = new Set(config.allowedOrigins.map((origin) => origin.toLowerCase().replace(/\/$/, '')))
   }

@@ -14,7 +14,7 @@ import { GrpcCall } from './grpc-call.js'
 import { GrpcExchange } from './grpc-exchange.js'
 import type { GrpcOptions, IncomingCall } from './grpc-listener.js'
 import type { GrpcMethod } from './method.js'
-import { adminMethods } from './methods/admin.js'
+import { adminMethods, describeCluster } from './methods/admin.js'
 import { consume } from './methods/consume.js'
 import { keyMethods } from './methods/keys.js'
 import { produce, send } from './methods/produce.js'
@@ -50,10 +50,11 @@ const workByMethod: Readonly<Record<string, Route['work']>> = {
 export class GrpcApi extends HttpApi {
   private readonly ended: (status: string | undefined) => void
 
-  constructor({ api, turns, isServing }: GrpcOptions) {
+  constructor({ api, turns, isServing, addressOf }: GrpcOptions) {
     const { config, codecs, metrics } = api.services.context
     const counters = countersOf(metrics.writer)
-    super(api, [...methods, ...standardMethods(isServing)].map(routeOf), httpFormats(turns, config), counters)
+    const all = [...methods, describeCluster(addressOf), ...standardMethods(isServing)]
+    super(api, all.map(routeOf), httpFormats(turns, config), counters)
     this.ended = counters.ended
     codecs.prepare()
   }

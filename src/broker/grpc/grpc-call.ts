@@ -10,16 +10,18 @@ import { rowOf } from '#core/frontend/auth/authorize.js'
 import type { ListedConnection } from '#core/frontend/figures/connection-state.js'
 import type { Content, Framing } from '#core/frontend/http/call.js'
 import { OpenCall } from '#core/frontend/http/open-call.js'
-import { invalid } from '#core/frontend/validation/problem.js'
+import { invalid, shown } from '#core/frontend/validation/problem.js'
 import { requestEnded } from '#core/frontend/http/request-body.js'
 import type { ApiName } from '#core/wire/protocol/codecs.generated.js'
 import type { GrpcExchange } from './grpc-exchange.js'
-import { messageHeadBytes, MessageReader } from './message-reader.js'
+import { inflated, inflatedSizeOf } from './gzip.js'
+import { messageHeadBytes, MessageReader, tooLarge } from './message-reader.js'
 import type { PooledBytes } from './pooled-bytes.js'
 import { asTemporary, statusOf, trailersOf } from './status.js'
 
 /** Proxies don't pass HTTP/2's pings on, so a quiet call gets an empty message. */
 const framing: Framing = { keepAlive: '\0'.repeat(messageHeadBytes), failure: () => '' }
+const maxNameLength = 64
 /** These are only raised before a request takes effect. */
 const harmless: ReadonlySet<ErrorName> = new Set(['KEY_INDEX_BUILDING', 'NOT_CONTROLLER', 'TOPIC_RESTORING'])
 /** The usual remedies of these errors speak of HTTP. */
@@ -54,15 +56,18 @@ export class GrpcCall extends OpenCall {
   /** Resolves with the next message in this client's turn, or with undefined when it has closed its side. */
   async read(limitMs?: number): Promise<Uint8Array | undefined> {
     if (this.reader === undefined) {
-      const maxBytes = this.isAdmitted ? fixedLimits.grpcMessageBytes : fixedLimits.grpcPublicMessageBytes
-      this.reader = new MessageReader(this.exchange.stream, this.services.context.router.blocks, maxBytes, () =>
-        this.keep(0),
+      this.reader = new MessageReader(
+        this.exchange.stream,
+        this.services.context.router.blocks,
+        this.maxMessageBytes,
+        () => this.keep(0),
       )
       this.onClose(() => this.reader?.close())
     }
     this.lastMessage = undefined
     const message = await (limitMs === undefined ? this.reader.next() : this.within(limitMs, this.reader.next()))
-    const sizeBytes = message?.bytes.length ?? 0
+    const bytes = message?.isCompressed ? await this.inflate(message.memory) : message?.memory.bytes
+    const sizeBytes = bytes?.length ?? 0
     this.traffic.receivedBytes += sizeBytes
     this.account.meter.receivedBytes += sizeBytes
     this.keep(sizeBytes)
@@ -70,8 +75,28 @@ export class GrpcCall extends OpenCall {
     await this.formats.turn(this, sizeBytes)
     this.keep(-sizeBytes)
     if (this.isClosed) throw requestEnded()
-    this.lastMessage = message
-    return message?.bytes
+    this.lastMessage = message?.memory
+    return bytes
+  }
+
+  private get maxMessageBytes(): number {
+    return this.isAdmitted ? fixedLimits.grpcMessageBytes : fixedLimits.grpcPublicMessageBytes
+  }
+
+  private async inflate({ bytes }: PooledBytes): Promise<Uint8Array> {
+    const encoding = this.header('grpc-encoding') ?? 'identity'
+    if (encoding !== 'gzip') {
+      const what = `the message is compressed, and grpc-encoding is ${shown(encoding)}`
+      throw new StreamBusError('UNSUPPORTED_COMPRESSION_TYPE', what, { remedy: 'Use gzip, or no compression.' })
+    }
+    const sizeBytes = inflatedSizeOf(bytes)
+    if (sizeBytes > this.maxMessageBytes) throw tooLarge(`inflates to ${sizeBytes} bytes`, this.maxMessageBytes)
+    this.keep(bytes.length + sizeBytes)
+    return inflated(this, bytes).finally(() => this.keep(-bytes.length - sizeBytes))
+  }
+
+  override get clientId(): string {
+    return this.header('streambus-client-name')?.slice(0, maxNameLength) || super.clientId
   }
 
   /** Call it when nothing refers to the message that was read last. */

@@ -13,7 +13,7 @@ import type { IncomingCall } from './grpc-listener.js'
 import type { PooledBytes } from './pooled-bytes.js'
 import { Status } from './status.js'
 
-const head = { ':status': 200, 'content-type': 'application/grpc', 'grpc-accept-encoding': 'identity' }
+const head = { ':status': 200, 'content-type': 'application/grpc', 'grpc-accept-encoding': 'identity,gzip' }
 
 export class GrpcExchange implements Exchange {
   readonly stream: ServerHttp2Stream
@@ -23,6 +23,8 @@ export class GrpcExchange implements Exchange {
   readonly query = ''
   readonly remoteAddress: string
   readonly certificateName: string | undefined
+  /** The client compresses its requests, and accepts compressed responses. */
+  readonly wantsGzip: boolean
   /** Stays empty, because MessageReader reads the stream. */
   readonly body: RequestBody
   isOver: boolean
@@ -30,6 +32,7 @@ export class GrpcExchange implements Exchange {
   /** The call sets it during a write. */
   memoryOfWrite: PooledBytes | undefined
   trailers: Headers = { 'grpc-status': Status.OK }
+  private isAborted = false
   private readonly headers: IncomingHttpHeaders
   private readonly onStatus: (status: string | undefined) => void
 
@@ -42,12 +45,19 @@ export class GrpcExchange implements Exchange {
     this.path = headers[':path'] ?? ''
     this.remoteAddress = connection.remoteAddress
     this.certificateName = connection.certificateName
+    this.wantsGzip =
+      this.header('grpc-encoding') === 'gzip' && /\bgzip\b/.test(this.header('grpc-accept-encoding') ?? '')
     this.body = new RequestBody(stream)
     this.isOver = !this.isWritable
     if (this.isOver) stream.destroy()
     // A stream that was reset doesn't close by itself while it has unread data.
     stream.on('aborted', () => setImmediate(() => stream.destroy()))
     stream.on('close', () => this.over()).on('drain', () => this.listener?.onDrain())
+  }
+
+  /** The client has reset the call, or its connection has ended. */
+  get isBroken(): boolean {
+    return !this.isAborted && (this.stream.aborted || !this.isWritable)
   }
 
   private get isWritable(): boolean {
@@ -68,7 +78,11 @@ export class GrpcExchange implements Exchange {
 
   begin(_status: number, { 'streambus-quota': quota }: Headers): void {
     if (!this.isWritable) return
-    this.stream.respond(quota === undefined ? head : { ...head, 'streambus-quota': quota }, { waitForTrailers: true })
+    const more = {
+      ...(quota !== undefined && { 'streambus-quota': quota }),
+      ...(this.wantsGzip && { 'grpc-encoding': 'gzip' }),
+    }
+    this.stream.respond({ ...head, ...more }, { waitForTrailers: true })
     this.stream.once('wantTrailers', () => {
       this.stream.sendTrailers(this.trailers)
       this.linger()
@@ -91,6 +105,7 @@ export class GrpcExchange implements Exchange {
 
   /** Clients report REFUSED_STREAM as UNAVAILABLE. Before the head, it would be a promise that nothing ran. */
   abort(): void {
+    this.isAborted = true
     this.stream.close(this.stream.headersSent ? constants.NGHTTP2_REFUSED_STREAM : constants.NGHTTP2_INTERNAL_ERROR)
     this.stream.destroy()
     this.over()

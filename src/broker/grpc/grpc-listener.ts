@@ -30,6 +30,8 @@ export interface GrpcOptions {
   readonly tls: TlsMaterial | undefined
   readonly turns: ThreadGate
   isServing(): boolean
+  /** Returns the gRPC address of a broker of the cluster, if it is known. A standalone broker knows none. */
+  addressOf(brokerId: number): string | undefined
 }
 
 export interface IncomingCall {

@@ -12,6 +12,16 @@ import { malformed } from './records/protobuf.js'
 
 export const messageHeadBytes = 5
 
+export interface ReceivedMessage {
+  readonly memory: PooledBytes
+  readonly isCompressed: boolean
+}
+
+export function tooLarge(what: string, maxBytes: number): StreamBusError {
+  const remedy = 'Send less in each message.'
+  return new StreamBusError('MESSAGE_TOO_LARGE', `the message ${what}; the limit is ${maxBytes}`, { remedy })
+}
+
 export class MessageReader {
   private readonly stream: ServerHttp2Stream
   private readonly pool: BlockPool
@@ -20,7 +30,7 @@ export class MessageReader {
   private readonly head = Buffer.alloc(messageHeadBytes)
   /** The head, or else the message, that is being filled. */
   private target: Uint8Array = this.head
-  private message: PooledBytes | undefined
+  private message: ReceivedMessage | undefined
   private filledBytes = 0
   /** What has arrived beyond one complete message. The stream is paused meanwhile. */
   private rest: Buffer | undefined
@@ -52,7 +62,7 @@ export class MessageReader {
   }
 
   /** Resolves with undefined when the client has closed its side. */
-  async next(): Promise<PooledBytes | undefined> {
+  async next(): Promise<ReceivedMessage | undefined> {
     while (!this.isComplete) {
       if (this.failure !== undefined) throw this.failure
       if (this.isEnded && this.target === this.head && this.filledBytes === 0) return undefined
@@ -98,12 +108,10 @@ export class MessageReader {
   private beginMessage(): void {
     const sizeBytes = this.head.readUInt32BE(1)
     this.filledBytes = 0
-    if (this.head[0] !== 0) {
-      const remedy = 'Turn off compression in your gRPC library.'
-      this.failure = new StreamBusError('UNSUPPORTED_COMPRESSION_TYPE', 'the message is compressed', { remedy })
-    } else if (sizeBytes > this.maxBytes) {
-      const what = `the message has ${sizeBytes} bytes; the limit is ${this.maxBytes}`
-      this.failure = new StreamBusError('MESSAGE_TOO_LARGE', what, { remedy: 'Send less in each message.' })
-    } else this.target = (this.message = new PooledBytes(sizeBytes, this.pool)).bytes
+    if (sizeBytes > this.maxBytes) this.failure = tooLarge(`has ${sizeBytes} bytes`, this.maxBytes)
+    else {
+      this.message = { memory: new PooledBytes(sizeBytes, this.pool), isCompressed: this.head[0] !== 0 }
+      this.target = this.message.memory.bytes
+    }
   }
 }

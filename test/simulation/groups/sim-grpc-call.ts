@@ -4,17 +4,20 @@
  * Runs on: the process that simulates. Touches: the timeline.
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import type { GroupPartition } from '#core/wire/protocol/codecs.generated.js'
 import { HostedMember } from '#src/broker/grpc/groups/hosted-member.js'
 import type { Lease, MemberHost, MemberOptions } from '#src/broker/grpc/groups/member-host.js'
 import { decodeReply } from '../../support/group-fixture.js'
 import { keyOf } from './group-judge.js'
 import type { GroupWorld, SimCoordinator } from './sim-coordinator.js'
+import { recordsPerPartition } from './sim-member.js'
 
 export interface CallClient {
   readonly number: number
   /** Runs `act` if the client still listens to this call. */
   hear(call: SimGrpcCall, act: () => void): void
   joined(memberId: string, heartbeatMs: number): void
+  assigned(partitions: readonly GroupPartition[]): void
   grant(lease: Lease): void
   read(lease: Lease): void
   revoke(leaseId: number): void
@@ -25,6 +28,7 @@ export class SimGrpcCall {
   readonly member: HostedMember
   isOver = false
   private readonly world: GroupWorld
+  private readonly host: MemberHost
   /** When the last message in each direction arrives. */
   private readonly arrivalMs = { up: 0, down: 0 }
 
@@ -65,8 +69,14 @@ export class SimGrpcCall {
         answer(random.between(1100, 1500), unavailable)
       },
       joined: (memberId, heartbeatMs) => down(() => client.joined(memberId, heartbeatMs)),
+      assigned: (partitions) => down(() => client.assigned(partitions)),
       grant: (lease) => down(() => client.grant(lease)),
-      read: (lease) => down(() => client.read(lease)),
+      read: (lease) => {
+        const nextOffset = lease.offset < lease.singlyUntil ? lease.offset + 1 : recordsPerPartition
+        this.member.partitions.delivered(lease.id, nextOffset)
+        down(() => client.read(lease))
+      },
+      interrupt: (leaseId) => down(() => client.revoke(leaseId)),
       revoke: (leaseId) => down(() => client.revoke(leaseId)),
       stopped: ({ reason }) => {
         throw new Error(`a partition has stopped: ${reason}`)
@@ -78,6 +88,7 @@ export class SimGrpcCall {
       },
     }
     this.world = world
+    this.host = host
     this.member = new HostedMember(host, options)
     const tick = () => {
       this.member.tick()
@@ -88,6 +99,14 @@ export class SimGrpcCall {
 
   send(act: (member: HostedMember) => void): void {
     this.carry('up', () => this.isOver || act(this.member))
+  }
+
+  /** The broker notices that the call has broken, after all that the client has sent. */
+  break(): void {
+    this.send((member) => {
+      for (const request of member.lastCommits()) this.host.ask('AdvanceOffsets', request, () => undefined)
+      this.isOver = true
+    })
   }
 
   /** Delays everything that the client sends from now on. */

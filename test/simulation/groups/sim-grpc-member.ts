@@ -4,6 +4,7 @@
  * Runs on: the process that simulates. Touches: the timeline.
  */
 import type { StreamBusError } from '#core/base/errors/streambus-error.js'
+import type { GroupPartition } from '#core/wire/protocol/codecs.generated.js'
 import type { Lease, MemberOptions } from '#src/broker/grpc/groups/member-host.js'
 import { joinOf } from '../../support/group-fixture.js'
 import { keyOf, type PartitionKey } from './group-judge.js'
@@ -29,6 +30,7 @@ export class SimGrpcMember implements CallClient {
   private readonly settings: { instanceId: string; topics: readonly string[] }
   private readonly running = new Map<PartitionKey, { lease: Held; memberId: string; untilMs: number }>()
   private readonly finished = new Map<PartitionKey, MemberOptions['finished'][number]>()
+  private assignment = new Set<PartitionKey>()
   private calls: SimGrpcCall[] = []
   private call!: SimGrpcCall
   private callCount = 0
@@ -87,7 +89,13 @@ export class SimGrpcMember implements CallClient {
     beat()
   }
 
+  assigned(partitions: readonly GroupPartition[]): void {
+    this.assignment = new Set(partitions.map(({ topicId, partition }) => keyOf(topicId, partition)))
+  }
+
   grant(lease: Lease): void {
+    if (!this.assignment.has(keyOf(lease.topicId, lease.partition)))
+      throw new Error(`${this.memberId}: lease ${lease.id} is for a partition outside the assignment`)
     this.held.set(keyOf(lease.topicId, lease.partition), {
       ...lease,
       position: lease.offset,
@@ -117,9 +125,11 @@ export class SimGrpcMember implements CallClient {
     const { world, memberId } = this
     const timeouts = { sessionTimeoutMs, leaseMs: 15_000, rebalanceTimeoutMs: 20_000 }
     this.held.clear()
+    this.assignment.clear()
     this.call = new SimGrpcCall(world, this.coordinator, this, {
       join: joinOf({ memberId, ...this.settings, assignor: world.assignor, ...timeouts }),
       newMemberId: `g${this.number}.${++this.callCount}`,
+      program: `g${this.number}`,
       finished: [...this.finished.values()],
       attempts: 3,
       backoff: { firstMs: 100, maxMs: 400 },
@@ -138,6 +148,7 @@ export class SimGrpcMember implements CallClient {
     if (moves) this.call.stall(random.below(4000))
     for (const [key, { lease, untilMs }] of this.running) if (timeline.nowMs >= untilMs) this.finish(key, lease)
     for (const [key, lease] of this.held) if (!this.running.has(key)) this.proceed(key, lease)
+    if (moves && random.chance(0.5)) this.call.break()
     if (moves) this.connect()
   }
 
@@ -187,6 +198,11 @@ export class SimGrpcMember implements CallClient {
   }
 
   kill(): void {
+    if (this.world.random.chance(0.7)) this.call.break()
+    this.vanish()
+  }
+
+  private vanish(): void {
     this.world.tell(`${this.memberId} is gone`)
     this.state = 'gone'
     this.isLost = true
@@ -195,6 +211,6 @@ export class SimGrpcMember implements CallClient {
   leave(): void {
     if (this.state !== 'alive') return
     this.call.send((member) => member.close())
-    this.kill()
+    this.vanish()
   }
 }

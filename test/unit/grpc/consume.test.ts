@@ -112,8 +112,23 @@ describe('a group member over gRPC', () => {
     const first = await join()
     await until(() => first.records.length === 5)
     const second = await join()
-    first.send({ release: { ...(await first.take('revoke')), nextOffset: 1 } })
+    first.send({ release: { lease: (await first.take('revoke')).lease, nextOffset: 1 } })
     expect((await leased(second)).records[0]).to.include({ offset: 1, value: 'b' })
+  })
+
+  it('reports the partitions that the member holds, on each call and after each change', async () => {
+    const first = await join()
+    const { topicId } = await leased(first)
+    expect(await first.take('assignment')).to.deep.equal({ partitions: [{ topicId, partition: 0 }] })
+    const second = await join({ memberId: first.memberId })
+    expect((await second.take('assignment')).partitions).to.have.length(1)
+    await grpc.ask('DeleteTopic', { name: topic })
+    await until(() => second.send({ heartbeat: {} }).messages.some(({ revoke }) => revoke))
+    second.send({ release: { lease: (await second.take('revoke')).lease } })
+    expect(await second.take('assignment')).to.deep.equal({ partitions: [] })
+    // The first call has released nothing.
+    await until(() => first.send({ heartbeat: {} }).messages.some(({ assignment }) => assignment))
+    expect(await first.take('assignment')).to.deep.equal({ partitions: [] })
   })
 
   it('retries a record, makes it a dead letter, and gets it again when it is sent back', async () => {

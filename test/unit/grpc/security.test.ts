@@ -46,6 +46,7 @@ describe('the security of gRPC', () => {
   let folder: string
   let fixture: KafkaFixture
   let grpc: GrpcClient
+  let trust: object
   const as = (token?: string) => Object.assign(grpc, { headers: token ? { authorization: `Bearer ${token}` } : {} })
   function writeTokens(change = {}): void {
     const tokens = [
@@ -65,7 +66,7 @@ describe('the security of gRPC', () => {
     const { cert, key } = await selfSigned()
     writeFileSync(`${folder}/cert`, cert)
     writeFileSync(`${folder}/key`, key, { mode: 0o600 })
-    return { ca: cert, servername: 'localhost' }
+    return (trust = { ca: cert, servername: 'localhost' })
   }
 
   before(async () => {
@@ -74,7 +75,7 @@ describe('the security of gRPC', () => {
     writeTokens()
     const tls = await writeCertificate()
     const files = { tokensFile: `${folder}/tokens`, tlsCertificateFile: `${folder}/cert`, tlsKeyFile: `${folder}/key` }
-    fixture = await KafkaFixture.start({ kafkaPort: -1, grpcPort: 0, ...files })
+    fixture = await KafkaFixture.start({ kafkaPort: 0, grpcPort: 0, ...files })
     // Otherwise each refusal would be delayed twice as long as the one before.
     fixture.broker['gateway']!['failures'].add = () => 0
     grpc = new GrpcClient(fixture.broker.grpcAddress, tls)
@@ -113,6 +114,22 @@ describe('the security of gRPC', () => {
     for (const method of ['ListTopics', 'ListGroups']) expect((await grpc.ask(method)).names).to.deep.equal(['own'])
     const join = { group: 'own', topics: ['own'], retry: { deadLetterTopic: 'secret' } }
     expect(await failureOf(grpc.ask('Consume', { join }))).to.include({ status: 7 })
+  })
+
+  it('describes the cluster to a token that may only produce', async () => {
+    writeTokens({ roles: ['produce'], groups: undefined })
+    await fixture.broker.reload('a test')
+    expect((await as(team.token).ask('DescribeCluster')).brokers).to.have.length(1)
+    writeTokens()
+    await fixture.broker.reload('a test')
+  })
+
+  it('names grpcPort to a client at the main port or the Kafka port', async () => {
+    for (const address of [`127.0.0.1:${fixture.broker.port}`, fixture.broker.kafkaAddress]) {
+      const stray = new GrpcClient(address, trust)
+      const { status, message } = await failureOf(stray.ask('Check')).finally(() => stray.close())
+      expect([status, message.includes('grpcPort')], message).to.deep.equal([9, true])
+    }
   })
 
   it('lets a ticket reach its streams, and nothing else', async () => {

@@ -101,6 +101,19 @@ export class CallHost implements MemberHost, LeaseOwner {
     this.member.close()
   }
 
+  /** Call it when the call has closed. If the client broke it, the program may have crashed. */
+  closed(): void {
+    const { call } = this
+    if (!call.exchange.isBroken) return
+    for (const request of this.member.lastCommits()) {
+      // `run` would refuse a closed call. If a commit fails, the crash merely goes uncounted.
+      const commit = async () =>
+        groups.advanceOffsets.run(call.services, call, groups.received(codecs.AdvanceOffsets.request, request))
+      commit().catch(() => undefined)
+    }
+    call.services.context.router.flushShardsSoon()
+  }
+
   /** Returns -1 for a lease that has ended or has no records. An offset that wasn't delivered would skip records. */
   private delivered(lease: number, nextOffset: bigint): number {
     const feed = this.feeds.get(lease)
@@ -164,6 +177,10 @@ export class CallHost implements MemberHost, LeaseOwner {
     this.send({ case: 'joined', value: { memberId, heartbeatMs } })
   }
 
+  assigned(partitions: readonly GroupPartition[]): void {
+    this.send({ case: 'assignment', value: { partitions: [...partitions] } })
+  }
+
   grant(lease: Lease): void {
     const topic = this.topicOf(lease)?.name ?? ''
     this.send({ case: 'lease', value: { ...lease, topic, id: BigInt(lease.id), offset: BigInt(lease.offset) } })
@@ -185,6 +202,11 @@ export class CallHost implements MemberHost, LeaseOwner {
   revoke(leaseId: number): void {
     this.feeds.get(leaseId)?.stop()
     this.send({ case: 'revoke', value: { lease: BigInt(leaseId) } })
+  }
+
+  interrupt(leaseId: number): void {
+    this.feeds.get(leaseId)?.stop()
+    this.send({ case: 'revoke', value: { lease: BigInt(leaseId), keepsPartition: true } })
   }
 
   stopped(failure: Failure): void {
@@ -216,6 +238,12 @@ export class CallHost implements MemberHost, LeaseOwner {
 
   rewind(leaseId: number, offset: number): void {
     this.member.partitions.rewind(leaseId, offset)
+  }
+
+  sent(leaseId: number, nextOffset: number, isSingle: boolean): void {
+    // The records that were left out before a single one need no ack, and its failure must be noted at its own offset.
+    if (isSingle) this.member.partitions.ack(leaseId, nextOffset - 1)
+    this.member.partitions.delivered(leaseId, nextOffset)
   }
 
   private async storeAndWarn(letters: DeadLetters, failure: Failure): Promise<void> {

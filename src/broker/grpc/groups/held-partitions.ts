@@ -3,42 +3,22 @@
  * Runs on: main. Touches: the member's host.
  *
  *   waiting --> leased --Nack--> waiting --last attempt--> busy (stores the letter) --> waiting, or stopped
- *   revoked, in any state but busy --> releasing --Release--> released --commit, sync--> gone
+ *   leased --a suspect of another partition must run alone--> pausing --Release--> waiting
+ *   revoked, in any state but busy and pausing --> releasing --Release--> released --commit, sync--> gone
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { backoffMs } from '#core/client/backoff.js'
 import type { GroupPartition, OffsetToCommit, SyncGroupResponse } from '#core/wire/protocol/codecs.generated.js'
-import { finishedAhead, metadataOf } from '#src/client/processing/offset-metadata.js'
+import { finishedAhead } from '#src/client/processing/offset-metadata.js'
+import { maxSuspects, notesFor } from './attempt-notes.js'
+import { hasLease, hasOneSuspect, type HeldPartition, isStored, singlyUntilOf, textOf } from './held-partition.js'
 import type { Done, Failure, Lease, MemberHost, MemberOptions } from './member-host.js'
 
-export interface HeldPartition extends GroupPartition {
-  /** The member's epoch when this call got the partition. A transaction that commits with it fails after any gap. */
-  readonly sinceEpoch: number
-  state: 'waiting' | 'busy' | 'leased' | 'stopped' | 'releasing' | 'released'
-  dueMs: number
-  leaseId: number
-  /** Everything below it is finished. -1 until the start is known. */
-  position: number
-  ahead: Lease['ahead']
-  stopReason?: string
-  stored: { readonly offset: number; readonly metadata: string }
-  failure?: Failure & { readonly isFinal: boolean }
-  isRevoked: boolean
-  /** The member's epoch when the client was asked to release it. */
-  askedEpoch: number
-}
-
 const retryMs = 500
+const aloneDeliveryMs = 5000
 /** So many fit into one request, however long the group's name is. */
 const offsetsPerCommit = 200
 const keyOf = ({ topicId, partition }: GroupPartition): string => `${topicId} ${partition}`
-const isStored = (held: HeldPartition): boolean =>
-  held.position === held.stored.offset && textOf(held) === held.stored.metadata
-
-function textOf({ position, ahead, stopReason }: Pick<HeldPartition, 'position' | 'ahead' | 'stopReason'>): string {
-  const stillAhead = ahead.size === 0 ? ahead : new Set([...ahead].filter((offset) => offset > position))
-  return metadataOf(position, stillAhead, stopReason)
-}
 
 export class HeldPartitions {
   /** The member's epoch in the last sync. */
@@ -50,6 +30,8 @@ export class HeldPartitions {
   private readonly byKey = new Map<string, HeldPartition>()
   private readonly byLease = new Map<number, HeldPartition>()
   private lastLeaseId = 0
+  /** The last lease that began with one suspect, while the member had no other. */
+  private aloneLeaseId = -1
 
   constructor(host: MemberHost, options: MemberOptions, onChange: () => void) {
     this.host = host
@@ -67,6 +49,11 @@ export class HeldPartitions {
   ack(leaseId: number, nextOffset: number): void {
     const held = this.byLease.get(leaseId)
     if (held !== undefined && nextOffset > held.position) held.position = nextOffset
+  }
+
+  delivered(leaseId: number, nextOffset: number): void {
+    const held = this.byLease.get(leaseId)
+    if (held !== undefined) held.deliveredUntil = nextOffset
   }
 
   nack(leaseId: number, offset: number, reason: string, isPermanent: boolean): void {
@@ -91,8 +78,9 @@ export class HeldPartitions {
   rewind(leaseId: number, offset: number): void {
     const held = this.endLease(leaseId, -1)
     if (held === undefined) return
-    this.host.revoke(leaseId)
+    this.host.interrupt(leaseId)
     held.position = offset
+    held.suspects = undefined
     held.ahead = new Set()
     this.wait(held, 0)
   }
@@ -106,6 +94,8 @@ export class HeldPartitions {
   /** Returns false if another sync is needed. */
   update({ memberEpoch, assigned, revoked }: SyncGroupResponse): boolean {
     const [kept, leaving] = [new Set(assigned.map(keyOf)), new Set(revoked.map(keyOf))]
+    const [isFirst, earlierCount] = [this.epoch < 0, this.byKey.size]
+    const lost: HeldPartition[] = []
     let isComplete = true
     this.epoch = memberEpoch
     for (const one of assigned) this.adopt(one, one.offset, one.metadata)
@@ -114,18 +104,23 @@ export class HeldPartitions {
       if ((held.isRevoked ? leaving : kept).has(key)) continue
       // It went and came back. Its offset is final only in the answer to a sync that doesn't list it.
       if (kept.has(key)) isComplete = false
-      if (held.state === 'leased') this.host.revoke(held.leaseId)
+      lost.push(held)
       this.byLease.delete(held.leaseId)
       this.byKey.delete(key)
     }
+    if (isFirst || lost.length > 0 || this.byKey.size > earlierCount)
+      this.host.assigned(this.all.map(({ topicId, partition }) => ({ topicId, partition })))
+    for (const held of lost) if (held.state === 'leased') this.host.revoke(held.leaseId)
     return isComplete
   }
 
   advance(): void {
     const nowMs = this.host.nowMs()
+    const alone = this.nextAlone(nowMs)
     for (const held of this.byKey.values()) {
       if (held.isRevoked) this.askForRelease(held)
-      else if (held.state === 'waiting' && nowMs >= held.dueMs && this.host.knows(held)) this.proceed(held)
+      else if (this.isDue(held, nowMs)) this.proceed(held, alone)
+      else if (held.state === 'leased' && alone !== undefined && held !== alone) this.pause(held)
     }
   }
 
@@ -155,6 +150,27 @@ export class HeldPartitions {
     return { offsets, goesBack: back.length > 0 }
   }
 
+  /** Returns what to commit when the call has broken, in lists that each fit into a request. */
+  lastOffsets(): OffsetToCommit[][] {
+    const lists: OffsetToCommit[][] = []
+    for (const held of this.byKey.values()) {
+      const { topicId, partition, position: offset, deliveredUntil } = held
+      const isUnfinished = hasLease(held) && offset >= 0 && deliveredUntil > offset
+      if (!isUnfinished && (isStored(held) || offset < held.stored.offset)) continue
+      const until = Math.min(deliveredUntil, offset + maxSuspects)
+      const broken = { program: this.options.program, until, wasAlone: this.runsAlone(held) && until === offset + 1 }
+      if ((lists.at(-1)?.length ?? offsetsPerCommit) === offsetsPerCommit) lists.push([])
+      lists.at(-1)!.push({
+        topicId,
+        partition,
+        offset,
+        leaderEpoch: -1,
+        metadata: textOf(held, isUnfinished ? broken : undefined),
+      })
+    }
+    return lists
+  }
+
   committed(offsets: readonly OffsetToCommit[]): void {
     for (const one of offsets) {
       const held = this.byKey.get(keyOf(one))
@@ -176,8 +192,11 @@ export class HeldPartitions {
 
   private adopt({ topicId, partition }: GroupPartition, offset: number, metadata: string): HeldPartition {
     const key = keyOf({ topicId, partition })
+    const known = this.byKey.get(key)
+    if (known !== undefined) return known
     const ahead = metadata === '' ? new Set<number>() : finishedAhead(offset, metadata)
-    const held = this.byKey.get(key) ?? {
+    const notes = notesFor(this.options.program, metadata)
+    const held: HeldPartition = {
       topicId,
       partition,
       sinceEpoch: this.epoch,
@@ -185,11 +204,16 @@ export class HeldPartitions {
       dueMs: 0,
       leaseId: 0,
       position: Math.max(offset, this.finished.get(key) || -1),
+      deliveredUntil: 0,
+      suspects: notes?.suspects,
       ahead,
-      stored: { offset: Math.max(offset, -1), metadata: textOf({ position: offset, ahead }) },
+      stored: { offset: Math.max(offset, -1), metadata: notes ? metadata : textOf({ position: offset, ahead }) },
       isRevoked: false,
       askedEpoch: -1,
     }
+    const { attempts = 0, reason = 'it has failed in another member' } = notes ?? {}
+    if (attempts > 0)
+      held.failure = { topicId, partition, offset, attempts, reason, isFinal: attempts >= this.options.attempts }
     this.finished.delete(key)
     this.byKey.set(key, held)
     return held
@@ -198,14 +222,48 @@ export class HeldPartitions {
   /** The client is asked even if it has no lease, because a handler from an earlier call may still run. */
   private askForRelease(held: HeldPartition): void {
     const { state } = held
-    if (state === 'busy' || state === 'releasing' || (state === 'released' && held.askedEpoch === this.epoch)) return
+    if (state === 'busy' || state === 'pausing' || state === 'releasing') return
+    if (state === 'released' && held.askedEpoch === this.epoch) return
     if (state !== 'leased') this.grant(held)
     held.state = 'releasing'
     held.askedEpoch = this.epoch
     this.host.revoke(held.leaseId)
   }
 
-  private proceed(held: HeldPartition): void {
+  private isDue(held: HeldPartition, nowMs: number): boolean {
+    return held.state === 'waiting' && nowMs >= held.dueMs && this.host.knows(held)
+  }
+
+  private runsAlone(held: HeldPartition): boolean {
+    return hasLease(held) && held.leaseId === this.aloneLeaseId && hasOneSuspect(held)
+  }
+
+  /** Returns the partition for whose suspect all others must wait. */
+  private nextAlone(nowMs: number): HeldPartition | undefined {
+    const running = this.byLease.get(this.aloneLeaseId)
+    if (running !== undefined && this.runsAlone(running)) {
+      if (running.deliveredUntil > running.position || nowMs < running.dueMs) return running
+      // A partition without a leader must not hold up the others.
+      running.suspects = undefined
+    }
+    this.aloneLeaseId = -1
+    return this.all.find((held) => !held.isRevoked && hasOneSuspect(held) && this.isDue(held, nowMs))
+  }
+
+  private pause(held: HeldPartition): void {
+    held.state = 'pausing'
+    this.host.interrupt(held.leaseId)
+  }
+
+  private readAlone(held: HeldPartition): void {
+    if (this.byLease.size > 0) return
+    const lease = this.grant(held)
+    this.aloneLeaseId = lease.id
+    held.dueMs = this.host.nowMs() + aloneDeliveryMs
+    this.host.read(lease)
+  }
+
+  private proceed(held: HeldPartition, alone: HeldPartition | undefined): void {
     const { host } = this
     const { position, failure } = held
     if (position < 0)
@@ -219,7 +277,8 @@ export class HeldPartitions {
       )
     else if (failure?.offset === position && failure.isFinal) this.giveUp(held, failure)
     // The start is committed first. Otherwise the next member would find a later one, and miss records.
-    else if (held.stored.offset >= 0) host.read(this.grant(held))
+    else if (held.stored.offset >= 0 && alone === undefined) host.read(this.grant(held))
+    else if (held === alone) this.readAlone(held)
   }
 
   private giveUp(held: HeldPartition, failure: Failure): void {
@@ -266,10 +325,12 @@ export class HeldPartitions {
       partition,
       offset: Math.max(position, 0),
       attempt,
+      singlyUntil: singlyUntilOf(held),
       ahead: held.ahead,
     }
     held.state = 'leased'
     held.leaseId = lease.id
+    held.deliveredUntil = 0
     this.byLease.set(lease.id, held)
     this.host.grant(lease)
     return lease

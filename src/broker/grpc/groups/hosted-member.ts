@@ -75,6 +75,13 @@ export class HostedMember {
     this.advance()
   }
 
+  /** The call has broken. Ends the member, and returns the commits that note what its client has left unfinished. */
+  lastCommits(): RequestOf<'AdvanceOffsets'>[] {
+    const wasJoined = this.state === 'joined'
+    this.state = 'ended'
+    return wasJoined ? this.partitions.lastOffsets().map((offsets) => ({ ...this.identity, offsets })) : []
+  }
+
   private get identity(): RequestOf<'LeaveGroup'> {
     return { group: this.options.join.group, memberId: this.memberId, memberEpoch: this.partitions.epoch }
   }

@@ -17,6 +17,7 @@ export interface LeaseOwner {
   readonly shareBytes: number
   warn(warning: StreamBusError): void
   rewind(leaseId: number, offset: number): void
+  sent(leaseId: number, nextOffset: number, isSingle: boolean): void
 }
 
 const retryMs = 250
@@ -31,10 +32,12 @@ export class LeaseFeed implements Feed {
   readonly skipped: Feed['skipped']
   readonly lease: number
   readonly untilOffset = Number.POSITIVE_INFINITY
+  readonly singlyUntil: number
   nextOffset: number
   private readonly owner: LeaseOwner
   private readonly unacknowledged: { readonly nextOffset: number; readonly sizeBytes: number }[] = []
   private heldBytes = 0
+  private awaitsAck = false
   private state: 'reading' | 'failed' | 'stopped' = 'reading'
 
   constructor(owner: LeaseOwner, lease: Lease, { topic, filter, select }: Pick<Feed, 'topic' | 'filter' | 'select'>) {
@@ -45,32 +48,38 @@ export class LeaseFeed implements Feed {
     this.skipped = lease.ahead.size > 0 ? lease.ahead : undefined
     this.partition = lease.partition
     this.lease = lease.id
+    this.singlyUntil = lease.singlyUntil
     this.nextOffset = lease.offset
   }
 
   windowBytes(): number {
-    return this.owner.shareBytes - this.heldBytes
+    const windowBytes = this.owner.shareBytes - this.heldBytes
+    // Any credit fetches one batch, and the rest would be read in vain.
+    return this.nextOffset < this.singlyUntil ? Math.min(1, windowBytes) : windowBytes
   }
 
-  sent(messageBytes: number): void {
+  sent(messageBytes: number, isSingle: boolean): void {
     const sizeBytes = Math.max(messageBytes, minDeliveryBytes)
     this.unacknowledged.push({ nextOffset: this.nextOffset, sizeBytes })
     this.heldBytes += sizeBytes
+    this.awaitsAck = isSingle
+    this.owner.sent(this.lease, this.nextOffset, isSingle)
     // Batches may unpack to far more than the window. The rest of them is read again later.
-    if (this.windowBytes() < -deliveryBytes) this.owner.deliveries.remove(this)
+    if (isSingle || this.windowBytes() < -deliveryBytes) this.owner.deliveries.remove(this)
   }
 
   acknowledge(nextOffset: number): void {
     const { unacknowledged } = this
     while (unacknowledged.length > 0 && unacknowledged[0]!.nextOffset <= nextOffset)
       this.heldBytes -= unacknowledged.shift()!.sizeBytes
+    this.awaitsAck &&= unacknowledged.length > 0
     this.resume()
   }
 
   /** Waits for half of the window, so that a slow program doesn't cause many small reads. */
   resume(): void {
     const { call, deliveries, shareBytes } = this.owner
-    if (this.state !== 'reading' || this.heldBytes > shareBytes / 2) return
+    if (this.state !== 'reading' || this.awaitsAck || this.heldBytes > shareBytes / 2) return
     if (deliveries.has(this)) deliveries.resume(this)
     else call.attempt(() => deliveries.add(this))
   }

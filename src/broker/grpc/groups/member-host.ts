@@ -17,6 +17,8 @@ export interface MemberOptions {
   readonly join: JoinGroupRequest
   /** The id to use if the member is new. An id never joins twice. */
   readonly newMemberId: string
+  /** The same for all calls of a running program, even if it becomes a new member. */
+  readonly program: string
   readonly finished: readonly (GroupPartition & { readonly nextOffset: number })[]
   readonly attempts: number
   readonly backoff: BackoffOptions
@@ -26,6 +28,8 @@ export interface Lease extends GroupPartition {
   readonly id: number
   readonly offset: number
   readonly attempt: number
+  /** Records below it are suspected of a crash. Each is delivered only when the one before is acknowledged. */
+  readonly singlyUntil: number
   /** Later offsets that an earlier member has already finished. */
   readonly ahead: ReadonlySet<number>
 }
@@ -49,11 +53,15 @@ export interface MemberHost {
   readonly storeLetter: ((failure: Failure, done: Done<void>) => void) | undefined
 
   joined(memberId: string, heartbeatMs: number): void
+  /** Reports all partitions that the member holds. */
+  assigned(partitions: readonly GroupPartition[]): void
   /** Tells the client of a lease. */
   grant(lease: Lease): void
   /** Delivers the lease's records until the client ends it, or it is revoked. */
   read(lease: Lease): void
   revoke(leaseId: number): void
+  /** Like `revoke`, but the member keeps the partition. */
+  interrupt(leaseId: number): void
   stopped(failure: Failure): void
   warn(warning: StreamBusError): void
   /** Ends the call. */

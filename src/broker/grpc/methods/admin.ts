@@ -117,13 +117,17 @@ export const adminMethods: readonly GrpcMethod[] = [
   }),
 
   unary(rpc.deleteGroup, (call, { name }) => runJson(call, deleteGroup, { group: name })),
+]
 
-  unary(rpc.describeCluster, async (call) => {
+export function describeCluster(grpcAddressOf: (brokerId: number) => string | undefined): GrpcMethod {
+  return unary(rpc.describeCluster, async (call) => {
     call.require('Metadata')
     const { clusterId, brokers } = call.services.context.cluster.image()
-    return { clusterId, brokers: brokers.map(addressText) }
-  }),
-]
+    // Brokers behind one load balancer advertise the same address.
+    const grpcAddresses = [...new Set(brokers.flatMap(({ brokerId }) => grpcAddressOf(brokerId) ?? []))]
+    return { clusterId, brokers: brokers.map(addressText), grpcAddresses }
+  })
+}
 
 export function entriesOf(configs: Readonly<Record<string, string | number>>): ConfigEntry[] {
   return Object.entries(configs).map(([name, value]) => ({ name, value: String(value) }))

@@ -16,6 +16,8 @@ import { method, numberOf } from '../method.js'
 import { decode } from '../records/decode.js'
 
 const tickMs = 100
+/** A program that comes back as a new member keeps this half of its id, so that it isn't taken for a restart. */
+const programPattern = /^[\da-f]{8}-[\da-f]{4}-[\da-f]{4}/
 
 export const consume = method(RecordService.method.consume, async (call) => {
   const { kind } = decode(ConsumeRequestSchema, await call.readFirst())
@@ -32,6 +34,7 @@ export const consume = method(RecordService.method.consume, async (call) => {
   check(call, join)
   const host = new CallHost(call, join, optionsOf(call, join, topics), letters)
   await letters?.prepare()
+  call.onClose(() => host.closed())
   call.onGroupChanged = () => host.member.groupChanged()
   call.every(tickMs, () => host.member.tick())
   host.member.tick()
@@ -64,8 +67,10 @@ function optionsOf(call: GrpcCall, join: ConsumeRequest_Join, topics: string[]):
     fixedLimits.longestSessionMs,
   )
   const leaseMs = timeoutOf('progress_timeout_ms', join.progressTimeoutMs || 300_000, 2 ** 31 - 1)
-  const clientName = call.header('user-agent')?.slice(0, 200) ?? 'gRPC'
+  const clientName = call.clientId || 'gRPC'
   const timeouts = { sessionTimeoutMs, leaseMs, rebalanceTimeoutMs: leaseMs }
+  const fresh = randomUUID()
+  const program = (programPattern.exec(memberId) ?? programPattern.exec(fresh))![0]
   const firstMs = retry?.minBackoffMs || 1000
   return {
     join: {
@@ -79,7 +84,8 @@ function optionsOf(call: GrpcCall, join: ConsumeRequest_Join, topics: string[]):
       clientName,
       labels: [],
     },
-    newMemberId: randomUUID(),
+    newMemberId: program + fresh.slice(program.length),
+    program,
     finished: join.finished.map((one) => ({ ...one, nextOffset: numberOf('next_offset', one.nextOffset) })),
     attempts: retry?.attempts || 5,
     backoff: { firstMs, maxMs: retry?.maxBackoffMs || Math.max(firstMs, 60_000) },

@@ -16,6 +16,7 @@ import { unsubscribe } from '#core/frontend/operations/unsubscribe.js'
 import type { Subscription } from '#core/frontend/reads/subscriptions.js'
 import { RecordBatchView, type RecordReader } from '#core/storage/log/record-batch.js'
 import type { GrpcCall } from '../grpc-call.js'
+import { deflated, minDeflatedBytes } from '../gzip.js'
 import { PooledBytes } from '../pooled-bytes.js'
 import { openBatch } from './open-batch.js'
 import { memoryOf } from './protobuf.js'
@@ -32,12 +33,15 @@ export interface Feed {
   nextOffset: number
   /** Records from here on are left out. */
   readonly untilOffset: number
+  /** While `nextOffset` is below it, a delivery has one record at most, and ends there. */
+  readonly singlyUntil?: number
   readonly skipped?: ReadonlySet<number> | undefined
   /** For a topic of dead letters. Records for which it returns undefined are left out. */
   readonly select?: ((record: RecordReader) => SentBack | undefined) | undefined
   /** How much more the client may get before it acknowledges. Call `resume` when that has grown. */
   windowBytes(): number
-  sent(sizeBytes: number): void
+  /** `isSingle`: the delivery had just the record before `nextOffset`. Remove the feed then, and add it again later. */
+  sent(sizeBytes: number, isSingle: boolean): void
   /** The feed has been removed. */
   failed(error: StreamBusError): void
 }
@@ -226,15 +230,15 @@ export class Deliveries implements Receiver {
       if (count++ % batchesPerLook === 0) await call.formats.turn(call, at === 0 ? bytes.length : 0)
       batch.over(bytes, at)
       if (batch.baseOffset >= feed.untilOffset) return this.send(from, writer, feed.untilOffset)
-      const reader = await openBatch(call, batch, where).catch((error: unknown) => {
+      const reader = await openBatch(call, batch, where).catch(async (error: unknown) => {
         // The records before a damaged batch are still good.
-        this.send(from, writer, nextOffset)
+        await this.send(from, writer, nextOffset)
         throw error
       })
       const unpackedBytes = batch.codec === 0 ? 0 : (reader?.bytes.length ?? 0)
       call.keep(unpackedBytes)
       for (let hasMore = reader?.next(); hasMore && fill(writer, reader!, feed); hasMore = this.isWanted(from)) {
-        this.send(from, writer, reader!.offset)
+        await this.send(from, writer, reader!.offset + (isSingly(feed) ? 1 : 0), isSingly(feed))
         await call.drained()
         await call.formats.turn(call)
         writer = new DeliveryWriter(2 * (bytes.length - at) + unpackedBytes, blocks)
@@ -242,10 +246,11 @@ export class Deliveries implements Receiver {
       call.keep(-unpackedBytes)
       nextOffset = Math.min(batch.lastOffset + 1, feed.untilOffset)
     }
-    this.send(from, writer, nextOffset)
+    await this.send(from, writer, nextOffset)
   }
 
-  private send(from: Following, writer: DeliveryWriter, nextOffset: number): void {
+  private async send(from: Following, writer: DeliveryWriter, nextOffset: number, isSingle = false): Promise<void> {
+    const { call } = this
     const { feed, endOffset } = from
     if (!this.isWanted(from) || nextOffset <= feed.nextOffset) return
     const message = writer.finish({ partition: feed.partition, lease: feed.lease, nextOffset, endOffset })
@@ -254,23 +259,32 @@ export class Deliveries implements Receiver {
       const what = `the record before offset ${nextOffset} of ${where} unpacks to ${message.length} bytes`
       throw new StreamBusError('MESSAGE_TOO_LARGE', what, { remedy: 'Read it with a Kafka client, or skip it.' })
     }
+    const packed =
+      call.exchange.wantsGzip && message.length >= minDeflatedBytes ? await deflated(call, message) : message
+    if (!this.isWanted(from)) return
     feed.nextOffset = nextOffset
-    this.call.write(message, writer.memory)
-    feed.sent(message.length)
+    call.write(packed, writer.memory)
+    feed.sent(message.length, isSingle)
   }
 }
 
-/** Adds records from the reader's current one on. Returns true if it has stopped at one that doesn't fit. */
-function fill(
-  writer: DeliveryWriter,
-  reader: RecordReader,
-  { nextOffset, untilOffset, skipped, select }: Feed,
-): boolean {
+function isSingly({ nextOffset, singlyUntil = 0 }: Feed): boolean {
+  return nextOffset < singlyUntil
+}
+
+/**
+ * Adds records from the reader's current one on. Returns true if it has stopped at one that doesn't fit, or at the one
+ * that it has added to a delivery of a single record.
+ */
+function fill(writer: DeliveryWriter, reader: RecordReader, feed: Feed): boolean {
+  const { nextOffset, untilOffset, skipped, select } = feed
+  const isSingle = isSingly(feed)
   const from = memoryOf(reader.bytes)
   do {
     if (reader.offset < nextOffset || reader.offset >= untilOffset || skipped?.has(reader.offset)) continue
     const sentBack = select?.(reader)
-    if ((select === undefined || sentBack !== undefined) && !writer.add(reader, from, sentBack)) return true
+    if ((select === undefined || sentBack !== undefined) && (!writer.add(reader, from, sentBack) || isSingle))
+      return true
   } while (reader.next())
   return false
 }
