@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"testing"
 	"time"
 )
@@ -106,6 +107,34 @@ func TestHooksIgnoreRetriesAndReconnects(t *testing.T) {
 		OnAssigned(note("assigned")), OnRevoked(note("revoked")), OnLost(note("lost")))
 	equal(t, events, []string{"assigned0", "record", "record", "record", "revoked0"})
 	f.awaitWarning("retrying")
+}
+
+func TestPartitionThatLeavesBetweenAttemptsIsReported(t *testing.T) {
+	ctx, f := setUp(t)
+	topic := f.topic(2, "a", "b")
+	running, stop := context.WithCancel(ctx)
+	var members sync.WaitGroup
+	defer members.Wait()
+	defer stop()
+	join := func(options ...ConsumeOption) {
+		fail := func(context.Context, *Received) error { return errors.New("later") }
+		members.Go(func() {
+			options = append(options, WithRetry(9, time.Hour, time.Hour))
+			if err := f.Consume(running, topic, []string{topic}, fail, options...); err != nil {
+				t.Error(err)
+			}
+		})
+	}
+	left := make(chan TopicPartition, 2)
+	join(OnRevoked(func(_ context.Context, p TopicPartition) error {
+		left <- p
+		return nil
+	}))
+	f.awaitWarning("a record has failed")
+	f.awaitWarning("a record has failed")
+	join()
+	is(t, await(ctx, left), nil)
+	equal(t, len(left), 0)
 }
 
 func TestFailedHookStopsTheConsumer(t *testing.T) {

@@ -71,7 +71,8 @@ func (l *lease) take() []*pb.Delivery {
 }
 
 func (l *lease) run() {
-	if l.ctx.Err() == nil {
+	// The lease of a deleted topic has no name, and no records.
+	if l.ctx.Err() == nil && l.grant.Topic != "" {
 		l.partition.assign()
 	}
 	nack := l.process()
