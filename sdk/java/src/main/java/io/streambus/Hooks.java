@@ -33,7 +33,9 @@ final class Hooks {
   }
 
   void leased(Lease lease) {
+    // The last lease of a deleted topic has no name, and only serves to be revoked.
     if (listener != null
+        && !lease.grant.getTopic().isEmpty()
         && (!assigned.containsKey(lease.partition) || lost.contains(lease.partition))) {
       unannounced.add(lease);
     }
