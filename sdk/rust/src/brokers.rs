@@ -2,9 +2,9 @@
 
 use tonic::transport::Endpoint;
 
-use crate::address;
+use crate::address::{self, Transport};
 
-pub const MAX_LEARNED: usize = 100;
+const MAX_LEARNED: usize = 100;
 
 pub struct Brokers {
     endpoints: Vec<Endpoint>,
@@ -52,13 +52,29 @@ impl Brokers {
     }
 }
 
+/// Skips the addresses that `connect` would refuse. Known endpoints are reused, because setting up TLS is slow.
+pub fn endpoints_of(addresses: &[String], known: &[Endpoint], transport: &Transport) -> Vec<Endpoint> {
+    let endpoints = addresses.iter().take(MAX_LEARNED).filter_map(|address| {
+        let address = address.to_ascii_lowercase();
+        let endpoint = known.iter().find(|endpoint| address::of(endpoint) == address).cloned();
+        endpoint.or_else(|| transport.endpoint(&address).ok())
+    });
+    endpoints.collect()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::address::Transport;
 
     fn endpoints(addresses: &[&str]) -> Vec<Endpoint> {
         addresses.iter().map(|address| Transport::Plain.endpoint(address).unwrap()).collect()
+    }
+
+    #[test]
+    fn skips_an_address_that_is_invalid_or_would_expose_the_token() {
+        let addresses = ["broker.invalid:1", "a b", "LocalHost:2"].map(String::from);
+        let learned = endpoints_of(&addresses, &[], &Transport::Loopback);
+        assert_eq!(learned.iter().map(address::of).collect::<Vec<_>>(), ["localhost:2"]);
     }
 
     #[test]

@@ -11,7 +11,7 @@ use tonic::metadata::{AsciiMetadataValue, MetadataMap};
 use tonic::transport::{Channel, Endpoint};
 
 use crate::address::{self, Transport};
-use crate::brokers::{Brokers, MAX_LEARNED};
+use crate::brokers::{self, Brokers};
 use crate::call::{Body, Responses};
 use crate::proto::{self, Method};
 use crate::retry::Retry;
@@ -173,20 +173,10 @@ impl Connection {
             let body = Body::single(&proto::DescribeClusterRequest {});
             let lookup = timeout(CONNECT_TIMEOUT, async { connection.start(route, body).await?.single().await });
             let Some(Ok(Ok(cluster))) = connection.closing.run_until_cancelled(lookup).await else { return };
-            let learned = connection.endpoints_of(&cluster.grpc_addresses);
+            let known = lock(&connection.brokers).all().to_vec();
+            let learned = brokers::endpoints_of(&cluster.grpc_addresses, &known, &connection.options.transport);
             lock(&connection.brokers).learn(learned);
         }))
-    }
-
-    /// Skips the addresses that `connect` would refuse. Known endpoints are reused, because setting up TLS is slow.
-    fn endpoints_of(&self, addresses: &[String]) -> Vec<Endpoint> {
-        let known = lock(&self.brokers).all().to_vec();
-        let endpoints = addresses.iter().take(MAX_LEARNED).filter_map(|address| {
-            let address = address.to_ascii_lowercase();
-            let endpoint = known.iter().find(|endpoint| address::of(endpoint) == address).cloned();
-            endpoint.or_else(|| self.options.transport.endpoint(&address).ok())
-        });
-        endpoints.collect()
     }
 }
 

@@ -62,6 +62,36 @@ async fn a_timeout_says_whether_the_record_may_be_stored_and_keeps_the_order() -
     Ok(())
 }
 
+/// Which records time out depends on the machine. Every answer must be true in any case.
+#[tokio::test]
+async fn answers_stay_true_when_timeouts_split_appends() -> Result<()> {
+    let (reader, topic) = setup(1).await?;
+    let mut answers = Vec::new();
+    let mut timeout = Duration::from_millis(1);
+    while timeout < Duration::from_millis(20) || answers.iter().all(Result::is_err) {
+        let client = Client::builder(server()).send_timeout(timeout).connect().await?;
+        let mut receipts = Vec::new();
+        for number in answers.len()..answers.len() + 2000 {
+            receipts.push(client.enqueue(&topic, Record::new(number.to_string())).await?);
+            tokio::task::yield_now().await;
+        }
+        answers.extend(futures_util::future::join_all(receipts).await);
+        timeout *= 2;
+    }
+    let stored: Vec<usize> = all(reader.subscription(&topic)).await?.iter().map(|it| it.parse().unwrap()).collect();
+    for client in 0..answers.len() / 2000 {
+        assert!(stored.iter().filter(|&number| number / 2000 == client).is_sorted_by(|a, b| a < b));
+    }
+    for (number, answer) in answers.into_iter().enumerate() {
+        match answer {
+            Ok(place) => assert_eq!(stored[place.offset as usize], number),
+            Err(error) if error.is_unsent() => assert!(!stored.contains(&number), "{number} is stored"),
+            Err(error) => assert_eq!(error.kind(), ErrorKind::TimedOut),
+        }
+    }
+    Ok(())
+}
+
 #[tokio::test]
 async fn a_record_that_times_out_fails_its_transaction() -> Result<()> {
     let ((reader, topic), (address, flowing)) = (setup(1).await?, proxy().await);
