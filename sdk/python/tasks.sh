@@ -46,7 +46,7 @@ case ${1:-} in
     "$python" -m ruff format --check
     "$python" -m ruff check
     "$python" tools/readme.py snippets >"$scratch/snippets.py"
-    "$python" -m mypy src tests tools "$scratch/snippets.py"
+    "$python" -m mypy src examples tests tools "$scratch/snippets.py"
     ;;
   test)
     install dev
@@ -63,6 +63,10 @@ case ${1:-} in
     "$python" "$here/tools/readme.py" run "$scratch"/*.whl
     "$python" "$here/tools/readme.py" run "git+file://$(cd "$here/../.." && pwd)#subdirectory=sdk/python"
     ;;
+  schemas)
+    install schemas
+    "$here/.cache/schemas/bin/python" "$here/examples/schemas.py"
+    ;;
   build)
     install dev
     ;;
@@ -70,7 +74,7 @@ case ${1:-} in
     exec "$python" "$here/tools/driver.py" "${@:2}"
     ;;
   *)
-    echo "There is no task '${1:-}'; use generate, check, test, package FOLDER, readme, build or driver" >&2
+    echo "There is no task '${1:-}'; use generate, check, test, package FOLDER, readme, schemas, build or driver" >&2
     exit 2
     ;;
 esac

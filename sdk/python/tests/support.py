@@ -4,8 +4,9 @@ import subprocess
 import sys
 import textwrap
 import threading
+import time
 import uuid
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from itertools import islice
 from typing import Self
@@ -20,6 +21,12 @@ def new_topic(client: streambus.Client, partitions: int = 1, configs: dict[str, 
     name = f"python-{uuid.uuid4().hex}"
     client.admin.create_topic(name, partitions=partitions, configs=configs)
     return name
+
+
+def until(condition: Callable[[], object]) -> None:
+    """Poll until pytest's time limit."""
+    while not condition():
+        time.sleep(0.005)
 
 
 def fill(client: streambus.Client, topic: str, *values: str, partition: int = 0) -> None:
@@ -52,10 +59,13 @@ def program(code: str, server: str, topic: str) -> Iterator[subprocess.Popen[str
 
 
 class Proxy:
-    """Forwards to the broker. It can end TLS, lose the answers, and cut the connections."""
+    """Forwards to the broker. It can end TLS, lose requests or answers, and cut or refuse connections."""
 
     def __init__(self, target: str, tls: ssl.SSLContext | None = None) -> None:
         self.loses_answers = False
+        self.loses_requests = False
+        self.refuses = False
+        self.forwarded_bytes = 0
         self.reconnected = threading.Event()
         self._target = target.rsplit(":", 1)
         self._writers: list[asyncio.StreamWriter] = []
@@ -76,12 +86,15 @@ class Proxy:
         async def cut() -> None:
             while self._writers:
                 self._writers.pop().transport.abort()
-            self.loses_answers = False
+            self.loses_answers = self.loses_requests = False
             self.reconnected.clear()
 
         wait(cut())
 
     async def _serve(self, requests: asyncio.StreamReader, client: asyncio.StreamWriter) -> None:
+        if self.refuses:
+            client.transport.abort()
+            return
         answers, broker = await asyncio.open_connection(self._target[0], self._target[1])
         self._writers += [client, broker]
         self.reconnected.set()
@@ -89,7 +102,8 @@ class Proxy:
         async def forward(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
             with suppress(OSError):
                 while (data := await reader.read(1 << 16)) and not writer.is_closing():
-                    if not (reader is answers and self.loses_answers):
+                    if not (self.loses_answers if reader is answers else self.loses_requests):
+                        self.forwarded_bytes += len(data)
                         writer.write(data)
                         await writer.drain()
             writer.close()

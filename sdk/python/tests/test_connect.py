@@ -1,8 +1,10 @@
 import asyncio
+import re
 import ssl
 import subprocess
 from collections.abc import Callable, Iterator
 from pathlib import Path
+from typing import Any
 
 import pytest
 from support import Proxy, program
@@ -59,8 +61,8 @@ def test_moves_to_the_next_address(server: str, proxy: Proxy, topic: str) -> Non
 
 
 def test_explains_the_main_port(client: Client) -> None:
-    with pytest.raises(UnavailableError, match="usually 10400, not 9400"):
-        streambus.connect(client.admin.describe_cluster().brokers[0])
+    with pytest.raises(UnavailableError, match=r"main port.*grpcPort.*usually 10400, not 9400"):
+        streambus.connect(client.admin.describe_cluster().brokers[0], connect_timeout=600)
 
 
 def test_keeps_a_token_off_a_plain_network(server: str, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -112,6 +114,9 @@ MISUSES: dict[str, Callable[[Client], object]] = {
     "partitions is 0": lambda client: client.admin.create_topic("t", partitions=0),
     "an offset is -2": lambda client: client.subscribe("t", start={0: -2}),
     "concurrency is 0": lambda client: client.consumer("g", "t", concurrency=0),
+    "timeout is 0": lambda client: client.send("t", "a", timeout=0),
+    "timeout is 121": lambda client: client.send("t", "a", timeout=121),
+    "max_records is 0": lambda client: client.consumer("g", "t").run_batches(print, max_records=0),
     "timeout is nan": lambda client: client.transactional_producer("t", timeout=float("nan")),
 }
 
@@ -120,6 +125,21 @@ MISUSES: dict[str, Callable[[Client], object]] = {
 def test_refuses_a_bad_number(client: Client, text: str) -> None:
     with pytest.raises(InvalidArgumentError, match=f"{text}. Use a"):
         MISUSES[text](client)
+
+
+@pytest.mark.parametrize(
+    ("option", "value"),
+    [
+        *[("name", name) for name in ("", "é", "a\n", "a" * 65, 7)],
+        ("connect_timeout", -1),
+        ("send_timeout", 301),
+        ("compression", "zstd"),
+        ("discovery", "off"),
+    ],
+)
+def test_refuses_a_bad_option(server: str, option: str, value: Any) -> None:
+    with pytest.raises(InvalidArgumentError, match=re.escape(f"{option} is {value!r}. Use")):
+        streambus.connect(server, **{option: value})
 
 
 def test_refuses_use_after_close(client: Client, topic: str) -> None:

@@ -1,6 +1,7 @@
 import pickle
 import time
 from concurrent.futures import ThreadPoolExecutor
+from datetime import UTC, datetime, timedelta, timezone
 
 import grpc
 import pytest
@@ -85,17 +86,48 @@ def test_stores_once_and_resumes_after_a_lost_answer(client: Client, proxy: Prox
         assert [next(records).text, next(records).text] == ["b", "c"]
 
 
-def test_waits_for_room_until_the_time_limit(proxy: Proxy, topic: str, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("streambus._core.batch.ANSWER_SECONDS", 0.5)
-    with streambus.connect(proxy.address) as client:
+def test_waits_for_room_until_the_time_limit(proxy: Proxy, topic: str) -> None:
+    with streambus.connect(proxy.address, send_timeout=0.5) as client:
         proxy.loses_answers = True
         receipts = [client.write(topic, bytes(1 << 20)) for _ in range(33)]
         assert receipts[0].done()
-        with pytest.raises(UnavailableError, match="REQUEST_TIMED_OUT"):
+        with pytest.raises(UnavailableError, match=r"REQUEST_TIMED_OUT.*not stored"):
             client.flush()
-        monkeypatch.undo()
+        client._producer.timeout_seconds = 120
         proxy.cut()
         assert client.send(topic, "a") == (0, 0)
+
+
+def test_says_how_to_send_a_dict(client: Client, topic: str) -> None:
+    with pytest.raises(TypeError, match=r"value has the type dict.*json\.dumps"):
+        client.send(topic, {"id": 1})  # type: ignore[arg-type]
+
+
+def test_compresses(client: Client, proxy: Proxy, topic: str) -> None:
+    with streambus.connect(proxy.address, compression="gzip") as far:
+        far.send(topic, "a" * 500_000)
+        assert texts(far, topic) == texts(client, topic) == ["a" * 500_000]
+    assert proxy.forwarded_bytes < 50_000
+
+
+def test_starts_at_a_time(client: Client, topic: str) -> None:
+    then = datetime.now(timezone(timedelta(hours=5, minutes=30))).replace(microsecond=0) - timedelta(hours=2)
+    for value, offset_ms in [("old", -1), ("exact", 0), ("new", 7_200_000)]:
+        client.send(topic, value, timestamp_ms=int(then.timestamp()) * 1000 + offset_ms)
+    starts: dict[str, streambus.Start] = {
+        "exact": then,
+        "new": timedelta(hours=1),
+        "old": datetime(1, 1, 1, tzinfo=UTC),
+    }
+    for first, start in starts.items():
+        with client.subscribe(topic, start=start) as records:
+            assert next(records).text == first
+    assert next(iter(client.consumer(topic, topic, start=then))).text == "exact"
+    assert client.admin.reset_offsets(topic, topic, timedelta(hours=1)) == {0: 2}
+    with pytest.raises(streambus.InvalidArgumentError, match="without a time zone"):
+        client.subscribe(topic, start=datetime(2026, 1, 1))
+    with pytest.raises(streambus.InvalidArgumentError, match="how long ago"):
+        client.consumer(topic, topic, start=timedelta(minutes=-1))
 
 
 def test_reopens_an_idle_call(client: Client, topic: str, monkeypatch: pytest.MonkeyPatch) -> None:

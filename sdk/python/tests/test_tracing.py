@@ -1,3 +1,5 @@
+from contextlib import suppress
+
 import pytest
 from opentelemetry import trace
 from opentelemetry.sdk.trace import TracerProvider, export
@@ -47,3 +49,24 @@ def test_keeps_a_traceparent_and_marks_a_failure(client: Client, topic: str, spa
         client.send("python-missing", "a")
     errors = [(span.attributes or {}).get("error.type") for span in spans.get_finished_spans()]
     assert errors == [None, "UNKNOWN_TOPIC_OR_PARTITION"]
+
+
+def test_a_batch_links_to_its_records(client: Client, topic: str, spans: InMemorySpanExporter) -> None:
+    for value in "ab":
+        client.send(topic, value)
+    consumer = client.consumer(topic, topic)
+    consumer.run_batches(lambda _: consumer.stop())
+    *sends, process = spans.get_finished_spans()
+    assert [link.context.span_id for link in process.links] == [send.context.span_id for send in sends if send.context]
+    assert (process.attributes or {})["messaging.batch.message_count"] == 2
+
+
+def test_a_loop_has_a_span_for_each_record(client: Client, topic: str, spans: InMemorySpanExporter) -> None:
+    client.send(topic, "a")
+    with suppress(KeyError), client.consumer(topic, topic) as consumer:
+        for _ in consumer:
+            raise KeyError
+    send, process = spans.get_finished_spans()
+    assert process.parent
+    assert send.context
+    assert (process.parent.span_id, (process.attributes or {})["error.type"]) == (send.context.span_id, "KeyError")

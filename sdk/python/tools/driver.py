@@ -1,5 +1,6 @@
 """The driver of the shared behaviour test and the benchmark; see test/sdk/README.md."""
 
+import logging
 import os
 import sys
 import threading
@@ -7,6 +8,7 @@ import time
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
+from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
 import streambus
@@ -15,6 +17,23 @@ from streambus import Client, Record, StreamBusError
 
 def say(*words: object) -> None:
     print(" ".join(map(str, words)) + "\n", end="", flush=True)
+
+
+def start() -> str | datetime:
+    from_ms = os.environ.get("DRIVER_FROM_MS")
+    return datetime.fromtimestamp(0, UTC) + timedelta(milliseconds=int(from_ms)) if from_ms else "earliest"
+
+
+def seconds(variable: str) -> float | None:
+    return int(os.environ[variable]) / 1000 if variable in os.environ else None
+
+
+def hook(word: str) -> Callable[[streambus.TopicPartition], None] | None:
+    return (lambda partition: say(word, *partition)) if os.environ.get("DRIVER_HOOKS") == "on" else None
+
+
+def describe(record: Record) -> tuple[object, ...]:
+    return record.topic, record.partition, record.offset, record.attempt, record.text
 
 
 def at_end_of_input(action: Callable[[], None]) -> None:
@@ -47,15 +66,25 @@ def produce(client: Client, topic: str) -> None:
 
 
 def subscribe(client: Client, topic: str) -> None:
-    with client.subscribe(topic) as records:
+    with client.subscribe(topic, start=start()) as records:
         at_end_of_input(records.close)
         for record in records:
             say("record", record.partition, record.offset, record.text)
 
 
-def create_consumer(client: Client, group: str, topic: str, dead: str) -> streambus.Consumer:
+def create_consumer(client: Client, group: str, topic: str, dead: str | None) -> streambus.Consumer:
     retry = streambus.Retry(attempts=3, min_backoff=0.01, max_backoff=0.05)
-    consumer = client.consumer(group, topic, retry=retry, dead_letters=dead)
+    consumer = client.consumer(
+        group,
+        topic,
+        retry=retry,
+        dead_letters=dead,
+        start=start(),
+        instance_id=os.environ.get("DRIVER_INSTANCE_ID"),
+        on_assign=hook("assigned"),
+        on_revoke=hook("revoked"),
+        on_lost=hook("lost"),
+    )
     at_end_of_input(consumer.stop)
     return consumer
 
@@ -67,13 +96,33 @@ def refuse_poison(record: Record) -> None:
 
 def consume(client: Client, group: str, topic: str, dead: str, work_ms: str) -> None:
     def handle(record: Record) -> None:
-        words = (record.topic, record.partition, record.offset, record.attempt, record.text)
-        say("begin", *words)
+        say("begin", *describe(record))
+        if record.value == b"crash":
+            os._exit(3)
         time.sleep(int(work_ms) / 1000)
         refuse_poison(record)
-        say("end", *words)
+        say("end", *describe(record))
 
     create_consumer(client, group, topic, dead).run(handle)
+
+
+def consume_batches(client: Client, group: str, topic: str, dead: str, most: str) -> None:
+    def handle(records: list[Record]) -> None:
+        say("batch", records[0].topic, records[0].partition, len(records))
+        for record in records:
+            say("begin", *describe(record))
+        for record in records:
+            refuse_poison(record)
+        for record in records:
+            say("end", *describe(record))
+
+    create_consumer(client, group, topic, dead).run_batches(handle, max_records=int(most))
+
+
+def iterate(client: Client, group: str, topic: str) -> None:
+    with create_consumer(client, group, topic, None) as consumer:
+        for record in consumer:
+            say("end", *describe(record))
 
 
 def transform(client: Client, group: str, topic: str, dead: str, to: str, transactional_id: str) -> None:
@@ -87,11 +136,11 @@ def transform(client: Client, group: str, topic: str, dead: str, to: str, transa
 def measure(write: Callable[..., object], flush: Callable[[], object], topic: str, count: str, size: str) -> None:
     keys, value = [f"key-{index}".encode() for index in range(1000)], b"x" * int(size)
     for _ in ("warm-up", "measured"):
-        start = time.perf_counter()
+        began = time.perf_counter()
         for index in range(int(count)):
             write(topic, value, key=keys[index % 1000])
         flush()
-    say("seconds", f"{time.perf_counter() - start:.6f}")
+    say("seconds", f"{time.perf_counter() - began:.6f}")
 
 
 def bench(client: Client, *load: str) -> None:
@@ -129,9 +178,24 @@ COMMANDS: dict[str, Callable[..., None]] = {
     "produce": produce,
     "subscribe": subscribe,
     "consume": consume,
+    "consume-batches": consume_batches,
+    "iterate": iterate,
     "transform": transform,
     "bench": bench,
 }
+
+
+def connect(servers: str) -> Client:
+    token_file = os.environ.get("DRIVER_TOKEN_FILE")
+    return streambus.connect(
+        servers,
+        token=Path(token_file).read_text if token_file else None,
+        name=os.environ.get("DRIVER_NAME"),
+        connect_timeout=seconds("DRIVER_CONNECT_TIMEOUT_MS"),
+        send_timeout=seconds("DRIVER_SEND_TIMEOUT_MS") or 120,
+        compression="gzip" if os.environ.get("DRIVER_COMPRESSION") == "gzip" else None,
+        discovery=os.environ.get("DRIVER_DISCOVERY") != "off",
+    )
 
 
 def main(command: str, servers: str, *arguments: str) -> None:
@@ -140,9 +204,9 @@ def main(command: str, servers: str, *arguments: str) -> None:
         return
     if endpoint := os.environ.get("DRIVER_OTLP_ENDPOINT"):
         export_spans(endpoint)
-    token_file = os.environ.get("DRIVER_TOKEN_FILE")
+    logging.basicConfig()
     try:
-        with streambus.connect(servers, token=Path(token_file).read_text if token_file else None) as client:
+        with connect(servers) as client:
             COMMANDS[command](client, *arguments)
     except StreamBusError as error:
         say("error", error.name)

@@ -4,7 +4,8 @@ from . import aio
 from ._blocking.client import Client, connect
 from ._blocking.consumer import Consumer
 from ._blocking.handles import Admin, Keys, Reader, Stream
-from ._blocking.sender import Receipt, Sender
+from ._blocking.receipt import Receipt
+from ._blocking.sender import Sender
 from ._blocking.transactions import Transaction, TransactionalProducer
 from ._errors import (
     AbortedError,
@@ -13,6 +14,7 @@ from ._errors import (
     NotFoundError,
     PermanentError,
     PermissionDeniedError,
+    SendTimeoutError,
     StreamBusError,
     UnauthenticatedError,
     UnavailableError,
@@ -33,6 +35,7 @@ from ._types import (
     Start,
     StreamInfo,
     TopicInfo,
+    TopicPartition,
 )
 from ._version import __version__
 
@@ -61,12 +64,14 @@ __all__ = [
     "Receipt",
     "Record",
     "Retry",
+    "SendTimeoutError",
     "Sender",
     "Start",
     "Stream",
     "StreamBusError",
     "StreamInfo",
     "TopicInfo",
+    "TopicPartition",
     "Transaction",
     "TransactionalProducer",
     "UnauthenticatedError",

@@ -56,6 +56,16 @@ class UnavailableError(StreamBusError):
     """No broker could serve the call in time. A write may still have succeeded."""
 
 
+class SendTimeoutError(UnavailableError):
+    """A record got no answer in time. Its name is `REQUEST_TIMED_OUT`.
+
+    Attributes:
+        may_be_stored: False if the record never left the client, so that sending it again can't store it twice.
+    """
+
+    may_be_stored = True
+
+
 class PermanentError(Exception):
     """Raise it in a handler if another attempt at the record is useless."""
 
@@ -84,6 +94,15 @@ def closed() -> StreamBusError:
 
 def broken(message: str) -> StreamBusError:
     return UnavailableError(StatusCode.UNAVAILABLE, "NETWORK_EXCEPTION", message, "Check the broker and the network.")
+
+
+def send_timed_out(message: str, *, may_be_stored: bool) -> SendTimeoutError:
+    remedy = "It was not stored, so you can send it again."
+    if may_be_stored:
+        remedy = "It may still be stored, so check that before you send it again."
+    error = SendTimeoutError(StatusCode.DEADLINE_EXCEEDED, "REQUEST_TIMED_OUT", message, remedy)
+    error.may_be_stored = may_be_stored
+    return error
 
 
 def abortable(message: str) -> StreamBusError:

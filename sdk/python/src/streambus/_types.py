@@ -3,6 +3,7 @@
 import json
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
+from datetime import datetime, timedelta
 from os import PathLike
 from typing import Any, NamedTuple, TypeAlias
 
@@ -12,8 +13,11 @@ Data: TypeAlias = bytes | bytearray | memoryview | str
 Headers: TypeAlias = Mapping[str, Data | None] | Iterable[tuple[str, Data | None]]
 """A mapping, or pairs if a name occurs twice."""
 
-Start: TypeAlias = str | Mapping[int, int]
-"""`earliest`, `latest`, `-15m`, `-10`, an ISO time, a resume token, or the next offset of each partition."""
+Start: TypeAlias = str | datetime | timedelta | Mapping[int, int]
+"""A time with a zone, how long ago, the next offset of each partition, or text.
+
+The text is `earliest`, `latest`, `-15m`, `-10`, an ISO time or a resume token.
+"""
 
 Pem: TypeAlias = str | PathLike[str] | bytes
 """The path of a PEM file, or its content as bytes."""
@@ -50,6 +54,13 @@ class Place(NamedTuple):
 
     partition: int
     offset: int
+
+
+class TopicPartition(NamedTuple):
+    """A partition that a consumer gets or gives up."""
+
+    topic: str
+    partition: int
 
 
 @dataclass(slots=True)

@@ -8,7 +8,7 @@ from collections.abc import Callable, Coroutine
 from concurrent.futures import Future
 from typing import Any, Concatenate, Generic, ParamSpec, TypeVar
 
-from .._errors import StreamBusError, usage
+from .._errors import usage
 
 Inner = TypeVar("Inner")
 Result = TypeVar("Result")
@@ -17,6 +17,7 @@ Arguments = ParamSpec("Arguments")
 
 _lock = threading.Lock()
 _loop: asyncio.AbstractEventLoop | None = None
+_thread: threading.Thread | None = None
 is_forked = False
 
 
@@ -26,14 +27,15 @@ class Facade(Generic[Inner]):
 
 
 def submit(coroutine: Coroutine[Any, Any, Result]) -> Future[Result]:
-    global _loop
-    if is_forked:
+    global _loop, _thread
+    if not may_block():
         coroutine.close()
-        raise forked()
+        require_may_block()
     with _lock:
         if _loop is None:
             _loop = asyncio.new_event_loop()
-            threading.Thread(target=_loop.run_forever, name="streambus", daemon=True).start()
+            _thread = threading.Thread(target=_loop.run_forever, name="streambus", daemon=True)
+            _thread.start()
     return asyncio.run_coroutine_threadsafe(coroutine, _loop)
 
 
@@ -73,9 +75,17 @@ def wrapping(
     return call
 
 
-def forked() -> StreamBusError:
-    remedy = "Connect only after the fork, or use multiprocessing's start method 'spawn'."
-    return usage("this process was forked from one that had connected, and lacks gRPC's threads", remedy)
+def may_block() -> bool:
+    """Return whether the event loop would go on while this thread waits for it."""
+    return not is_forked and threading.current_thread() is not _thread
+
+
+def require_may_block() -> None:
+    if is_forked:
+        remedy = "Connect only after the fork, or use multiprocessing's start method 'spawn'."
+        raise usage("this process was forked from one that had connected, and lacks gRPC's threads", remedy)
+    if not may_block():
+        raise usage("a receipt's callback can't wait for the client", "Pass the work to another thread.")
 
 
 def _note_fork() -> None:

@@ -2,7 +2,7 @@
 
 import atexit
 from collections.abc import Callable, Iterable
-from typing import Self
+from typing import Literal, Self
 
 from .. import aio
 from .._types import TLS, Record
@@ -37,6 +37,9 @@ class Client(Sender, Facade[aio.Client]):
         """Stop the consumers, flush, and disconnect. It raises what `flush` raises. The program's exit calls it too."""
         atexit.unregister(self.close)
         if not bridge.is_forked:
+            for member in wait(self._inner._stop_members()):
+                if member.iteration:
+                    member.iteration.end_if_unattended()
             wait(self._inner.close())
 
     def __enter__(self) -> Self:
@@ -52,6 +55,11 @@ def connect(
     token: str | Callable[[], str] | None = None,
     tls: TLS | None = None,
     allow_plaintext_token: bool = False,
+    name: str | None = None,
+    connect_timeout: float | None = None,
+    send_timeout: float = 120,
+    compression: Literal["gzip"] | None = None,
+    discovery: bool = True,
 ) -> Client:
     """Connect to the first broker that is serving. The client moves to the next when that one fails.
 
@@ -61,9 +69,24 @@ def connect(
             `STREAMBUS_TOKEN`.
         tls: Turns TLS on, as an address with `https://` does.
         allow_plaintext_token: Send the token to other machines even without TLS.
+        name: The client's name in the console, with 1 to 64 printable ASCII characters.
+        connect_timeout: The most seconds that this call takes. Without it, each address gets five.
+        send_timeout: How many seconds a record may wait for its answer, at most 300.
+        compression: `gzip` compresses records in both directions.
+        discovery: Learn the other brokers' addresses. Turn it off behind a proxy, a tunnel or a load balancer.
 
     Raises:
         UnavailableError: No broker is serving.
     """
-    connecting = aio.connect(servers, token=token, tls=tls, allow_plaintext_token=allow_plaintext_token)
+    connecting = aio.connect(
+        servers,
+        token=token,
+        tls=tls,
+        allow_plaintext_token=allow_plaintext_token,
+        name=name,
+        connect_timeout=connect_timeout,
+        send_timeout=send_timeout,
+        compression=compression,
+        discovery=discovery,
+    )
     return Client(wait(connecting.__aenter__()))

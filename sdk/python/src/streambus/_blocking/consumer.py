@@ -1,27 +1,24 @@
-"""Runs handlers on the program's thread or on a pool, while the event loop stays in the group."""
+"""Reading in a group."""
 
-import asyncio
-import signal
-import threading
-from collections.abc import Callable, Coroutine, Iterator
-from concurrent.futures import Future, ThreadPoolExecutor
-from contextlib import contextmanager
-from contextvars import copy_context
-from functools import partial
-from queue import SimpleQueue
-from typing import Any
+from collections.abc import Callable, Iterator
+from typing import Self
 
 from .. import aio
-from .._core.lease import Turn
+from .._core.batches import DEFAULT_MAX_RECORDS, in_batches
+from .._core.cursor import not_looping
 from .._types import Record
-from .bridge import submit
+from .dispatcher import Dispatcher
+from .iteration import Iteration, Records
 
 
 class Consumer:
-    """A member of a group, from `Client.consumer`. It runs once."""
+    """A member of a group, from `Client.consumer`. It runs once: with a handler, or in a `for` loop."""
 
     def __init__(self, inner: aio.Consumer) -> None:
         self._member = inner._member
+        self._iteration: Iteration | None = None
+        # A `with` block keeps the iterator alive, so that the block's end can see why the loop was left.
+        self._kept: list[Records] | None = None
 
     def run(self, handler: Callable[[Record], object]) -> None:
         """Call the handler for each record, until the consumer is stopped.
@@ -32,73 +29,51 @@ class Consumer:
         On the main thread, Ctrl-C and SIGTERM work like `stop`, unless the program handles them itself. A second signal
         has its usual effect.
         """
-        dispatcher = Dispatcher(self, handler)
-        dispatcher.serve(self._member.run(dispatcher.hand_over))
+        dispatcher = Dispatcher(self._member)
+        dispatcher.serve(self._member.run(lambda turn: dispatcher.hand_over(turn.run, handler), dispatcher.run_hook))
+
+    def run_batches(self, handler: Callable[[list[Record]], object], *, max_records: int = DEFAULT_MAX_RECORDS) -> None:
+        """Like `run`, but pass the handler the waiting records of one partition, without waiting for more.
+
+        All are finished when the handler returns. If it raises, it gets half as many. Only a record that fails alone
+        uses up an attempt.
+        """
+        dispatcher = Dispatcher(self._member)
+        work = in_batches(lambda turn: dispatcher.hand_over(turn.run, handler), max_records)
+        dispatcher.serve(self._member.run(work, dispatcher.run_hook))
+
+    def __iter__(self) -> Iterator[Record]:
+        """Join the group, and yield its records until the consumer is stopped.
+
+        A record is finished when you ask for the next, or call `commit`. Leaving the loop leaves the group. In a `with`
+        block the block's end does that, and an exception counts as a failed attempt at the unfinished record.
+        """
+        self._iteration = Iteration(self._member)
+        self._member.iteration = self._iteration
+        records = Records(self._iteration)
+        if self._kept is not None:
+            self._kept.append(records)
+        return records
+
+    def commit(self) -> None:
+        """Finish the loop's current record, as before a `break`. This call doesn't wait for the broker."""
+        if self._iteration is None:
+            raise not_looping()
+        self._iteration.cursor.commit()
 
     def stop(self) -> None:
-        """Make `run` let its handlers finish, commit, leave the group and return. Any thread or handler may call it."""
+        """Make `run` or the loop finish its records, commit, leave the group and end. Any thread may call it."""
         self._member.stop()
 
+    def __enter__(self) -> Self:
+        self._kept = self._kept or []
+        return self
 
-class Dispatcher:
-    """Passes turns from the event loop to the thread that called `serve`."""
-
-    def __init__(self, consumer: Consumer, handler: Callable[..., object]) -> None:
-        self._member = consumer._member
-        self._handler = handler
-        self._jobs: SimpleQueue[Callable[[], None] | None] = SimpleQueue()
-
-    async def hand_over(self, turn: Turn, *arguments: object) -> None:
-        done: Future[None] = Future()
-
-        def job() -> None:
-            if done.set_running_or_notify_cancel():
-                turn.run(self._handler, *arguments)
-                done.set_result(None)
-
-        self._jobs.put(job)
-        await asyncio.wrap_future(done)
-
-    def serve(self, membership: Coroutine[Any, Any, None]) -> None:
-        member = self._member
-        pool = ThreadPoolExecutor(member.concurrency, "streambus-handler")
-        with _stop_on_signals(member.stop):
-            ended = submit(membership)
-            try:
-                ended.add_done_callback(lambda _: self._jobs.put(None))
-                while job := self._jobs.get():
-                    if member.concurrency == 1:
-                        job()
-                    else:
-                        pool.submit(partial(copy_context().run, job))
-            except BaseException:
-                # Nobody takes the jobs any more, so the member must not wait for them.
-                member.abandon()
-                raise
-            finally:
-                pool.shutdown(wait=False)
-        ended.result()
-        if member.failure is not None:
-            raise member.failure
-
-
-@contextmanager
-def _stop_on_signals(stop: Callable[[], None]) -> Iterator[None]:
-    defaults: dict[int, Any] = {signal.SIGINT: signal.default_int_handler, signal.SIGTERM: signal.SIG_DFL}
-
-    def restore() -> None:
-        for number, default in defaults.items():
-            if signal.getsignal(number) is handle:
-                signal.signal(number, default)
-
-    def handle(*_: object) -> None:
-        restore()
-        stop()
-
-    for number, default in defaults.items():
-        if threading.current_thread() is threading.main_thread() and signal.getsignal(number) is default:
-            signal.signal(number, handle)
-    try:
-        yield
-    finally:
-        restore()
+    def __exit__(self, _: object, error: BaseException | None, __: object) -> None:
+        if self._iteration is None:
+            self.stop()
+            return
+        self._iteration.end(error)
+        self._kept = None
+        if error is None:
+            self._iteration.raise_failure_once()

@@ -1,8 +1,11 @@
 """The blocking forms of readers, keys, streams and administration."""
 
+from collections.abc import Iterator
 from typing import Self, TypeVar
 
 from .. import aio
+from .._core.batches import DEFAULT_MAX_RECORDS
+from .._core.convert import whole
 from .._types import Chunk, Entry
 from .bridge import Facade, blocking, wait, wrapping
 
@@ -14,6 +17,11 @@ class Reader(Facade[aio.Reader[Item]]):
 
     def __init__(self, inner: aio.Reader[Item]) -> None:
         super().__init__(wait(inner.__aenter__()))
+
+    def batches(self, max_records: int = DEFAULT_MAX_RECORDS) -> Iterator[list[Item]]:
+        """Iterate over lists of the items that have arrived, without waiting for more. Records share a partition."""
+        whole("max_records", max_records, 1)
+        return iter(lambda: wait(self._inner._take(max_records)), [])
 
     def close(self) -> None:
         """End the iteration, also for a thread that is waiting in it."""

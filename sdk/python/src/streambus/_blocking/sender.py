@@ -1,28 +1,12 @@
 """Sending records, for clients and transactions."""
 
-from .._core.batch import Batch
+from contextlib import suppress
+from time import monotonic
+
 from .._core.producer import MAX_UNANSWERED_BYTES, Producer
 from .._types import Data, Headers, Place
 from . import bridge
-
-
-class Receipt:
-    """The coming answer for a record."""
-
-    __slots__ = ("_batch", "_index")
-
-    def __init__(self, batch: Batch, index: int) -> None:
-        self._batch = batch
-        self._index = index
-
-    def done(self) -> bool:
-        """Return whether the answer has arrived."""
-        return self._batch.done.done()
-
-    def result(self, timeout: float | None = None) -> Place:
-        """Wait for the record's place, or raise its error. After `timeout` seconds, raise TimeoutError."""
-        self._batch.done.result(timeout)
-        return self._batch.place(self._index)
+from .receipt import Receipt
 
 
 class Sender:
@@ -40,16 +24,28 @@ class Sender:
         headers: Headers | None = None,
         partition: int | None = None,
         timestamp_ms: int | None = None,
+        timeout: float | None = None,
     ) -> Place:
-        """Send a record, and wait until it is stored. The client retries for two minutes, and stores it once.
+        """Send a record, and wait until it is stored. The client retries until the timeout, and stores it once.
 
         A value of None is a tombstone. Without `partition` the key chooses one, so records with one key keep their
         order. The default of `timestamp_ms` is the broker's time. Ctrl-C doesn't withdraw the record.
+
+        Raises:
+            SendTimeoutError: There was no answer within `timeout` seconds, which can shorten the client's
+                `send_timeout`. The error says whether the record may still be stored.
         """
-        if self._producer.unanswered_bytes >= MAX_UNANSWERED_BYTES or bridge.is_forked:
-            bridge.wait(self._producer.wait_for_room())
-        batch, index = self._producer.add(topic, value, key, headers, partition, timestamp_ms, is_unattended=False)
-        return Receipt(batch, index).result()
+        producer = self._producer
+        seconds = producer.seconds_for(timeout)
+        deadline = monotonic() + seconds
+        bridge.require_may_block()
+        if producer.unanswered_bytes >= MAX_UNANSWERED_BYTES:
+            bridge.wait(producer.wait_for_room(topic, seconds))
+        batch, index = producer.add(topic, value, key, headers, partition, timestamp_ms, is_unattended=False)
+        with suppress(TimeoutError):
+            batch.done.result(deadline - monotonic())
+            return batch.place(index)
+        return bridge.wait(producer.time_out(topic, batch, index, seconds))
 
     def write(
         self,
@@ -63,7 +59,7 @@ class Sender:
     ) -> Receipt:
         """Like `send`, but wait only while 32 MiB are unanswered. The receipt and the next `flush` raise a failure."""
         if self._producer.unanswered_bytes >= MAX_UNANSWERED_BYTES or bridge.is_forked:
-            bridge.wait(self._producer.wait_for_room())
+            bridge.wait(self._producer.wait_for_room(topic))
         batch, index = self._producer.add(topic, value, key, headers, partition, timestamp_ms, is_unattended=True)
         return Receipt(batch, index)
 

@@ -7,10 +7,11 @@ from contextlib import contextmanager
 from .. import aio
 from .._core.lease import Turn
 from .._core.producer import Producer
-from .._core.transform import transform
+from .._core.transform import in_transactions
 from .._types import Record
 from .bridge import wait
-from .consumer import Consumer, Dispatcher
+from .consumer import Consumer
+from .dispatcher import Dispatcher
 from .sender import Sender
 
 
@@ -43,9 +44,11 @@ class TransactionalProducer:
 
         The handler may get a record again. Only what it writes to the transaction happens exactly once.
         """
-        dispatcher = Dispatcher(consumer, handler)
+        member = consumer._member
+        dispatcher = Dispatcher(member)
 
         async def handle(turn: Turn, records: Producer) -> None:
-            await dispatcher.hand_over(turn, Transaction(records))
+            await dispatcher.hand_over(turn.run, handler, Transaction(records))
 
-        dispatcher.serve(transform(consumer._member, self._transactor, handle, threading.current_thread()))
+        work = in_transactions(member, self._transactor, handle, threading.current_thread())
+        dispatcher.serve(member.run(work, dispatcher.run_hook))

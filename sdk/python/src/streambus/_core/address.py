@@ -2,12 +2,15 @@
 
 import re
 from collections.abc import Iterable
-from dataclasses import dataclass
+from contextlib import suppress
+from dataclasses import dataclass, field
 from ipaddress import ip_address
+from itertools import islice
 
-from .._errors import usage
+from .._errors import InvalidArgumentError, usage
 
 DEFAULT_PORT = 10400
+MAX_LEARNED = 256
 _ADDRESS = re.compile(r"(?:(https?)://)?([\w.-]+|\[[0-9a-f:.]+\])(?::([0-9]{1,5}))?/?")
 
 
@@ -15,7 +18,7 @@ _ADDRESS = re.compile(r"(?:(https?)://)?([\w.-]+|\[[0-9a-f:.]+\])(?::([0-9]{1,5}
 class Address:
     host: str
     port: int
-    is_https: bool
+    is_https: bool = field(compare=False)
 
     def __str__(self) -> str:
         return f"{self.host}:{self.port}"
@@ -31,6 +34,15 @@ class Address:
 def parse_addresses(servers: str | Iterable[str]) -> list[Address]:
     text = servers if isinstance(servers, str) else ",".join(servers)
     return [_parse(part.strip()) for part in text.strip().strip(",").split(",")]
+
+
+def parse_learned(texts: Iterable[str], asked: Address) -> list[Address]:
+    """Skip what is malformed, and the loopback addresses of another machine."""
+    addresses = []
+    for text in islice(texts, MAX_LEARNED):
+        with suppress(InvalidArgumentError):
+            addresses.append(_parse(text))
+    return [address for address in addresses if asked.is_loopback or not address.is_loopback]
 
 
 def _parse(text: str) -> Address:

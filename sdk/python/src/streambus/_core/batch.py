@@ -1,5 +1,6 @@
 """Records that were gathered for one topic, and their answers."""
 
+from bisect import bisect
 from concurrent.futures import Future
 from dataclasses import dataclass
 
@@ -12,12 +13,15 @@ from . import tracing
 
 BATCH_BYTES = 256 << 10
 ANSWER_SECONDS = 120.0
+# After this time, a partition may have forgotten the producer, and would store a repeated append twice.
+MAX_ANSWER_SECONDS = 300.0
+GATHER_SECONDS = 1.0
 
 
 class Batch:
     """Usually one append. It becomes several if the topic's limits, which arrive later, require that."""
 
-    def __init__(self, now: float) -> None:
+    def __init__(self, now: float, timeout_seconds: float) -> None:
         self._request = pb.ProduceRequest()
         self.records = self._request.append.records
         self.sizes: list[int] = []
@@ -26,7 +30,14 @@ class Batch:
         self.spans: dict[int, Span] = {}
         # Nobody may be waiting for one of the records, so `flush` must report a failure.
         self.is_unattended = False
-        self.deadline = now + ANSWER_SECONDS
+        # The records share a deadline, so the batch takes them only for a small part of their time.
+        self.gathers_until = now + min(timeout_seconds / 20, GATHER_SECONDS)
+        self.deadline = min(self.gathers_until + timeout_seconds, now + MAX_ANSWER_SECONDS)
+        self.retries_until = max(self.deadline, now + ANSWER_SECONDS)
+        # Records whose `send` timed out before the batch was due.
+        self.withdrawn: dict[int, StreamBusError] = {}
+        self.is_final = False
+        self._gaps: list[int] = []
         self.taken = 0
         # The errors of single records, which the broker leaves out.
         self.refused: dict[int, StreamBusError] = {}
@@ -34,6 +45,13 @@ class Batch:
         # A running future can't be cancelled by one of its waiters.
         self.done.set_running_or_notify_cancel()
         self._answers: list[tuple[range, pb.Places | StreamBusError]] = []
+
+    def finalize(self) -> None:
+        """Remove the withdrawn records. From here on, only `outcome` and `spans` count them in their indexes."""
+        if not self.is_final:
+            self.is_final, self._gaps = True, sorted(self.withdrawn)
+            for index in reversed(self._gaps):
+                del self.records[index], self.sizes[index]
 
     def is_doubtful(self, index: int, max_bytes: int, partition_count: int) -> bool:
         return self.sizes[index] > max_bytes or self.records[index].partition >= partition_count
@@ -63,18 +81,21 @@ class Batch:
         self._answers.append((indexes, answer))
         if indexes.stop == len(self.sizes):
             for index, span in self.spans.items():
-                tracing.end_send(span, self._outcome(index))
+                tracing.end_send(span, self.outcome(index))
             # Receipts keep the batch alive.
             del self._request, self.records, self.spans
             self.done.set_result(None)
 
     def place(self, index: int) -> Place:
-        outcome = self._outcome(index)
+        outcome = self.outcome(index)
         if isinstance(outcome, StreamBusError):
             raise outcome.with_traceback(None)
         return outcome
 
-    def _outcome(self, index: int) -> Place | StreamBusError:
+    def outcome(self, index: int) -> Place | StreamBusError:
+        if index in self.withdrawn:
+            return self.withdrawn[index]
+        index -= bisect(self._gaps, index)
         if index in self.refused:
             return self.refused[index]
         indexes, answer = next(pair for pair in self._answers if index in pair[0])
@@ -89,3 +110,5 @@ class Append:
     indexes: range
     request: pb.ProduceRequest
     is_alone: bool
+    # The program has got a timeout for it. It stays open all the same, so that no later record can overtake it.
+    is_overdue: bool = False

@@ -13,7 +13,8 @@ from grpc.aio import AioRpcError, StreamStreamCall, UnaryStreamCall
 
 from .._errors import StreamBusError, UnavailableError, broken, closed, from_grpc, trailer
 from .._proto import streambus_pb2 as pb
-from .connection import Connection, check_health
+from .connection import Connection
+from .health import check_health
 
 Response = TypeVar("Response", bound=Message)
 
@@ -79,13 +80,13 @@ class Duplex(Generic[Response]):
 
 
 class Retrier:
-    """The attempts at one call. If it has a `label`, it logs the failures."""
+    """The attempts at one call. `label` names it in the warning about an outage."""
 
-    def __init__(self, connection: Connection, label: str = "") -> None:
+    def __init__(self, connection: Connection, label: str) -> None:
         self._connection = connection
         self._label = label
         self._call: Any = None
-        self._route = (0, "")
+        self._route = (0, "", connection.address)
         self._pause_seconds = _FIRST_PAUSE_SECONDS
         self._last_error: StreamBusError | None = None
         self.is_repeatable = True
@@ -112,23 +113,31 @@ class Retrier:
                 self._call.cancel()
         if not await self._prepare_retry(error):
             raise error from None
-        if self._label and (self._last_error is None or self._last_error.name != error.name):
-            log.warning("%s is interrupted, and keeps trying: %s", self._label, error)
+        if self._connection.note_failure() and self._last_error is None:
+            log.warning("%s failed at %s, retrying: %s", self._label, self._route[2], error)
         self._last_error = error
         await asyncio.sleep(self._pause_seconds * random.uniform(0.8, 1.2))
         self._pause_seconds = min(1, 2 * self._pause_seconds)
 
-    def note_progress(self) -> None:
+    def reset(self) -> None:
         self._pause_seconds, self._last_error = _FIRST_PAUSE_SECONDS, None
 
-    def timed_out(self, what: str, seconds: float) -> StreamBusError:
+    def note_progress(self) -> None:
+        self.reset()
+        self._connection.note_progress()
+
+    def describe_timeout(self, what: str, seconds: float) -> str:
         cause = f" (last error: {self._last_error})" if self._last_error else ""
-        message = f"{what} got no answer within {seconds:g} seconds{cause}"
+        return f"{what} got no answer within {seconds:g} seconds{cause}"
+
+    def timed_out(self, what: str, seconds: float) -> StreamBusError:
+        message = self.describe_timeout(what, seconds)
         remedy = "Check whether it took effect before you repeat it."
         return UnavailableError(StatusCode.DEADLINE_EXCEEDED, "REQUEST_TIMED_OUT", message, remedy)
 
     async def unary(self, request: Message, response: type[Response], metadata: Iterable[tuple[str, str]]) -> Response:
         answer: Response = await self._start("unary_unary", request, response, metadata)
+        self.note_progress()
         return answer
 
     def stream(self, request: Message, response: type[Response]) -> "UnaryStreamCall[Message, Response]":
@@ -144,23 +153,22 @@ class Retrier:
     def _begin(self) -> None:
         if self._connection.is_closed:
             raise closed()
-        self._route = (self._connection.moves, self._connection.token)
+        self._route = (self._connection.moves, self._connection.token, self._connection.address)
 
     def _start(
         self, shape: str, request: Message, response: type[Message], metadata: Iterable[tuple[str, str]] = ()
     ) -> Any:
         self._begin()
-        if token := self._connection.token:
-            metadata = (*metadata, ("authorization", f"Bearer {token}"))
+        metadata = (*metadata, *self._connection.metadata)
         path = _PATHS[request.DESCRIPTOR.name]
         method = getattr(self._connection.channel, shape)(path, type(request).SerializeToString, response.FromString)
-        self._call = method(None if shape == "stream_stream" else request, metadata=tuple(metadata))
-        self._connection.calls.add(self._call)
-        self._call.add_done_callback(self._connection.calls.discard)
+        self._call = method(None if shape == "stream_stream" else request, metadata=metadata)
+        self._connection.calls[self._call] = self._connection.address
+        self._call.add_done_callback(self._connection.calls.pop)
         return self._call
 
     async def _prepare_retry(self, error: StreamBusError) -> bool:
-        moves, token = self._route
+        moves, token, _ = self._route
         if error.code is StatusCode.UNAVAILABLE:
             self._connection.move_on(moves)
             return self.is_repeatable
@@ -178,18 +186,19 @@ async def call(
     metadata: Iterable[tuple[str, str]] = (),
 ) -> Response:
     """Make a call with one answer. Unless it `is_repeatable`, it is repeated only if it surely had no effect."""
-    retrier = Retrier(connection)
+    name = request.DESCRIPTOR.name.removesuffix("Request")
+    retrier = Retrier(connection, name)
     try:
         async with asyncio.timeout(seconds):
             while True:
                 async with retrier.attempt():
                     while not is_repeatable and connection.channel.get_state() is not ChannelConnectivity.READY:
-                        if cause := await check_health(connection.channel):
+                        if cause := await check_health(connection.channel, connection.options.metadata):
                             raise broken(cause)
                     retrier.is_repeatable = is_repeatable
                     return await retrier.unary(request, response, metadata)
     except TimeoutError:
-        raise retrier.timed_out(request.DESCRIPTOR.name.removesuffix("Request"), seconds) from None
+        raise retrier.timed_out(name, seconds) from None
 
 
 def is_cancelling() -> bool:

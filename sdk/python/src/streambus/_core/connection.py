@@ -1,17 +1,22 @@
 """The channels to the brokers, the choice among them, and the current token."""
 
+import asyncio
 import os
 import re
 from collections.abc import Iterable
+from time import monotonic
 
 import grpc
 from grpc.aio import AioRpcError, Channel
 
 from .._errors import UnavailableError, usage
+from .._proto import streambus_pb2 as pb
 from .._types import TLS
 from .._version import __version__
-from .address import DEFAULT_PORT, Address, parse_addresses
+from .address import DEFAULT_PORT, Address, parse_addresses, parse_learned
 from .credentials import TokenSource, channel_credentials, read_token
+from .health import HEALTH_SECONDS, check_address
+from .options import Options
 
 _OPTIONS: dict[str, int | str] = {
     "grpc.primary_user_agent": f"streambus-python/{__version__}",
@@ -29,51 +34,96 @@ _OPTIONS: dict[str, int | str] = {
     "grpc.enable_retries": 0,
     "grpc.use_local_subchannel_pool": 1,
 }
-# The encoding of grpc.health.v1.HealthCheckResponse with the status SERVING.
-_SERVING = b"\x08\x01"
+# `connect` waits this long for the other brokers' addresses. The look-up then goes on in the background.
+_FIRST_LOOKUP_SECONDS = 1.0
+# An outage is over if nothing has failed for this long, even if nothing has succeeded either.
+_QUIET_SECONDS = 60.0
 
 
 class Connection:
     def __init__(
-        self, servers: str | Iterable[str], token: TokenSource | None, tls: TLS | None, allow_plaintext_token: bool
+        self, servers: str | Iterable[str], token: TokenSource | None, tls: TLS | None, options: Options
     ) -> None:
-        self._addresses = parse_addresses(servers)
+        self.options = options
+        addresses = parse_addresses(servers)
+        self._own = self._addresses = list(dict.fromkeys(addresses))
         if tls is not None and not isinstance(tls, TLS):
             raise TypeError(f"tls has the type {type(tls).__name__}. Pass streambus.TLS(...), or leave it out.")
-        if any(address.is_https for address in self._addresses):
+        if any(address.is_https for address in addresses):
             tls = tls or TLS()
         self._credentials = channel_credentials(tls)
         self._token_source = os.environ.get("STREAMBUS_TOKEN", "").strip() if token is None else token
-        remote = [address for address in self._addresses if not address.is_loopback]
-        if remote and self._token_source and not (self._credentials or allow_plaintext_token):
+        if remote := [address for address in self._addresses if not self._may_use(address)]:
             remedy = f"Use https://{remote[0]}, or pass allow_plaintext_token=True."
             raise usage(f"the token would go to {remote[0]} without TLS", remedy)
-        self._channels = [self._create_channel(address, tls) for address in self._addresses]
+        self._tls = tls
+        self._channels: dict[Address, Channel] = {}
+        self.address = self._addresses[0]
         self.token = ""
         self.moves = 0
         self.is_closed = False
         # Older versions of the library leave calls running when their channel is closed.
-        self.calls: set[grpc.aio.Call] = set()
+        self.calls: dict[grpc.aio.Call, Address] = {}
+        self._failed_at: float | None = None
+        self._lookup: asyncio.Task[None] | None = None
+        self._moves_at_lookup = -1
 
     @property
     def channel(self) -> Channel:
-        return self._channels[self.moves % len(self._channels)]
+        if self.address not in self._channels:
+            self._channels[self.address] = self._create_channel(self.address)
+        return self._channels[self.address]
+
+    @property
+    def metadata(self) -> tuple[tuple[str, str], ...]:
+        named = self.options.metadata
+        return (*named, ("authorization", f"Bearer {self.token}")) if self.token else named
 
     async def open(self) -> None:
-        self.token = await read_token(self._token_source)
+        seconds = self.options.connect_timeout
+        deadline = monotonic() + (seconds or 0)
+        try:
+            async with asyncio.timeout(seconds):
+                self.token = await read_token(self._token_source)
+        except TimeoutError:
+            message, code = f"the token function took over {seconds:g} seconds", grpc.StatusCode.DEADLINE_EXCEEDED
+            raise UnavailableError(code, "REQUEST_TIMED_OUT", message, "Raise connect_timeout.") from None
         causes = []
-        for address in self._addresses:
-            cause = await check_health(self.channel)
+        for count in range(len(self._own), 0, -1):
+            # A silent address must leave time for the others.
+            share = max(0.001, deadline - monotonic()) / count if seconds else HEALTH_SECONDS
+            cause = await check_address(self.address, self.channel, self.options.metadata, share)
             if cause is None:
-                return
-            causes.append(f"{address} ({cause})")
-            self.moves += 1
-        raise self._unreachable("; ".join(causes))
+                break
+            causes.append(f"{self.address} ({cause})")
+            self.move_on(self.moves)
+        else:
+            raise self._unreachable("; ".join(causes))
+        self.note_progress()
+        if self._lookup:
+            left = deadline - monotonic() if seconds else _FIRST_LOOKUP_SECONDS
+            await asyncio.wait([self._lookup], timeout=min(left, _FIRST_LOOKUP_SECONDS))
 
     def move_on(self, moves_before: int) -> None:
         """Use the next broker, unless another call has moved on in the meantime."""
         if self.moves == moves_before:
             self.moves += 1
+            index = self._addresses.index(self.address) if self.address in self._addresses else -1
+            self.address = self._addresses[(index + 1) % len(self._addresses)]
+
+    def note_failure(self) -> bool:
+        """Return whether this failure begins an outage. Many calls may notice the same one."""
+        last, self._failed_at = self._failed_at, monotonic()
+        return last is None or self._failed_at - last > _QUIET_SECONDS
+
+    def note_progress(self) -> None:
+        """End the outage. After a move, ask the new broker for the others."""
+        self._failed_at = None
+        if self._moves_at_lookup != self.moves and self.options.discovery and not self.is_closed:
+            self._moves_at_lookup = self.moves
+            if self._lookup:
+                self._lookup.cancel()
+            self._lookup = asyncio.create_task(self._discover())
 
     async def replace_token(self, refused: str) -> bool:
         """Return whether there is another token to try."""
@@ -83,19 +133,45 @@ class Connection:
 
     async def close(self) -> None:
         self.is_closed = True
+        if self._lookup:
+            self._lookup.cancel()
         for call in list(self.calls):
             call.cancel()
-        for channel in self._channels:
+        for channel in list(self._channels.values()):
             await channel.close(None)
 
-    def _create_channel(self, address: Address, tls: TLS | None) -> Channel:
+    async def _discover(self) -> None:
+        asked = self.address
+        describe = self.channel.unary_unary(
+            "/streambus.v1.AdminService/DescribeCluster",
+            pb.DescribeClusterRequest.SerializeToString,
+            pb.DescribeClusterResponse.FromString,
+        )
+        try:
+            cluster = await describe(pb.DescribeClusterRequest(), timeout=30, metadata=self.metadata)
+        except AioRpcError:
+            return
+        if not cluster.grpc_addresses:
+            return
+        in_use = {self.address, *self._addresses, *self.calls.values()}
+        learned = filter(self._may_use, parse_learned(cluster.grpc_addresses, asked))
+        self._addresses = list(dict.fromkeys([*self._own, *learned]))
+        for channel in [self._channels.pop(one) for one in self._channels.keys() - in_use - {*self._addresses}]:
+            await channel.close(None)
+
+    def _may_use(self, address: Address) -> bool:
+        is_safe = address.is_loopback or self._credentials or self.options.allow_plaintext_token
+        return bool(is_safe or not self._token_source)
+
+    def _create_channel(self, address: Address) -> Channel:
+        tls, compression = self._tls, grpc.Compression.Gzip if self.options.compression else None
         # A proxy from the environment would take a plaintext token off this machine.
         options = [*_OPTIONS.items(), ("grpc.enable_http_proxy", int(not address.is_loopback))]
         if tls and tls.server_name:
             options.append(("grpc.ssl_target_name_override", tls.server_name))
         if self._credentials:
-            return grpc.aio.secure_channel(f"dns:///{address}", self._credentials, options)
-        return grpc.aio.insecure_channel(f"dns:///{address}", options)
+            return grpc.aio.secure_channel(f"dns:///{address}", self._credentials, options, compression)
+        return grpc.aio.insecure_channel(f"dns:///{address}", options, compression)
 
     def _unreachable(self, causes: str) -> UnavailableError:
         name = "NETWORK_EXCEPTION"
@@ -108,13 +184,3 @@ class Connection:
         else:
             remedy += "Check that it has TLS, and whether it requires a client certificate."
         return UnavailableError(grpc.StatusCode.UNAVAILABLE, name, f"can't connect to {causes}", remedy)
-
-
-async def check_health(channel: Channel) -> str | None:
-    """Return the cause if the broker isn't serving."""
-    check: grpc.aio.UnaryUnaryMultiCallable[bytes, bytes] = channel.unary_unary("/grpc.health.v1.Health/Check")
-    try:
-        answer = await check(b"", timeout=5)
-    except AioRpcError as error:
-        return (error.details() or error.code().name).split("last error: ")[-1]
-    return None if answer == _SERVING else "the broker is starting, stopping, or cut off from its cluster"

@@ -2,6 +2,7 @@
 
 import math
 from collections.abc import Mapping
+from datetime import UTC, datetime, timedelta
 
 from .._errors import usage
 from .._proto import streambus_pb2 as pb
@@ -10,6 +11,7 @@ from .._types import Data, Entry, Headers, Record, Start
 MAX_INT32 = 2**31 - 1
 # The broker counts with JavaScript's numbers.
 MAX_OFFSET = 2**53 - 1
+_EPOCH = datetime.fromtimestamp(0, UTC)
 
 
 def whole(name: str, value: int, least: int = 0, most: int = MAX_INT32) -> int:
@@ -22,10 +24,14 @@ def optional_whole(name: str, value: int | None, least: int = 0, most: int = MAX
     return None if value is None else whole(name, value, least, most)
 
 
+def duration(name: str, seconds: float, most: float = MAX_INT32 // 1000) -> float:
+    if not isinstance(seconds, int | float) or not 0 < seconds <= most:
+        raise usage(f"{name} is {seconds!r}", f"Use a number of seconds above 0, and at most {most:.0f}.")
+    return seconds
+
+
 def milliseconds(name: str, seconds: float) -> int:
-    if not isinstance(seconds, int | float) or not 0 < seconds <= MAX_INT32 // 1000:
-        raise usage(f"{name} is {seconds!r}", f"Use a number of seconds above 0, and at most {MAX_INT32 // 1000}.")
-    return math.ceil(seconds * 1000)
+    return math.ceil(duration(name, seconds) * 1000)
 
 
 def to_bytes(name: str, data: Data | None) -> bytes | None:
@@ -35,7 +41,8 @@ def to_bytes(name: str, data: Data | None) -> bytes | None:
         return data.encode()
     if isinstance(data, bytes | bytearray | memoryview):
         return bytes(data)
-    raise TypeError(f"{name} has the type {type(data).__name__}. Pass bytes or str, for example from json.dumps().")
+    remedy = "Pass bytes or str: encode it with json.dumps(), or with a serializer if the topic has a schema."
+    raise TypeError(f"{name} has the type {type(data).__name__}. {remedy}")
 
 
 def to_headers(headers: Headers) -> list[pb.Header]:
@@ -52,10 +59,24 @@ def to_start(start: Start) -> pb.Start:
     return message
 
 
-def set_from(message: pb.Start | pb.ConsumeRequest.Join, start: str) -> None:
-    if not isinstance(start, str):
-        raise usage(f"the start is {start!r}", "Use text such as 'earliest', 'latest', '-15m' or an ISO time.")
-    setattr(message, "from", start)
+def set_from(message: pb.Start | pb.ConsumeRequest.Join, start: str | datetime | timedelta) -> None:
+    setattr(message, "from", _start_text(start))
+
+
+def _start_text(start: str | datetime | timedelta) -> str:
+    if isinstance(start, str):
+        return start
+    if isinstance(start, timedelta):
+        if start < timedelta(0):
+            raise usage(f"the start is {start!r}", "Pass how long ago to start, such as timedelta(minutes=15).")
+        return f"-{start // timedelta(milliseconds=1)}ms"
+    if isinstance(start, datetime):
+        if start.utcoffset() is None:
+            remedy = "Give it a tzinfo such as datetime.UTC, or call .astimezone() if it is local time."
+            raise usage(f"the start is {start}, without a time zone", remedy)
+        # No record is older than 1970, and the broker refuses such times.
+        return max(start, _EPOCH).astimezone(UTC).isoformat(timespec="milliseconds")
+    raise usage(f"the start is {start!r}", "Use a datetime, a timedelta, or text such as 'earliest' or 'latest'.")
 
 
 def from_entry(record: pb.Record) -> Entry:

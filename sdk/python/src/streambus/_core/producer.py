@@ -6,18 +6,19 @@ event loop.
 
 import asyncio
 import threading
+from time import monotonic
 
 from grpc import StatusCode
 from opentelemetry.trace import Tracer
 
-from .._errors import InvalidArgumentError, StreamBusError, closed, usage
+from .._errors import InvalidArgumentError, StreamBusError, closed, send_timed_out, usage
 from .._proto import streambus_pb2 as pb
-from .._types import Data, Headers
+from .._types import Data, Headers, Place
 from . import tracing
-from .batch import BATCH_BYTES, Batch
+from .batch import BATCH_BYTES, GATHER_SECONDS, Batch
 from .calls import log
 from .connection import Connection
-from .convert import MAX_OFFSET, optional_whole, to_bytes, to_headers
+from .convert import MAX_OFFSET, duration, optional_whole, to_bytes, to_headers
 from .topic_writer import TopicWriter
 
 MAX_RECORD_BYTES = 16 << 20
@@ -29,6 +30,7 @@ class Producer:
         self.connection = connection
         # The `producer` of a transaction, or empty.
         self.transaction = transaction
+        self.timeout_seconds = connection.options.send_timeout
         self.unanswered_bytes = 0
         self.failure: StreamBusError | None = None
         self._loop = asyncio.get_running_loop()
@@ -74,7 +76,7 @@ class Producer:
         with self._lock:
             if not self._is_closed and size <= MAX_RECORD_BYTES:
                 batch = self._gathering.get(topic)
-                if batch is None or batch.size_bytes + size > BATCH_BYTES:
+                if batch is None or batch.size_bytes + size > BATCH_BYTES or monotonic() > batch.gathers_until:
                     batch = self._start_batch(topic)
                 index = len(batch.sizes)
                 try:
@@ -98,10 +100,34 @@ class Producer:
             tracing.end_send(span, error)
         raise error
 
-    async def wait_for_room(self) -> None:
-        while self.unanswered_bytes >= MAX_UNANSWERED_BYTES:
-            self._has_room.clear()
-            await self._has_room.wait()
+    def seconds_for(self, timeout: float | None) -> float:
+        """Return how long a `send` may take."""
+        if timeout is None:
+            return self.timeout_seconds
+        if duration("timeout", timeout) > self.timeout_seconds:
+            remedy = f"Use at most the client's send_timeout, {self.timeout_seconds:g}, or raise that in connect()."
+            raise usage(f"timeout is {timeout!r}", remedy)
+        return timeout
+
+    async def wait_for_room(self, topic: str, seconds: float | None = None) -> None:
+        # By default, the wait outlasts the records that fill the buffer.
+        seconds = seconds or self.timeout_seconds + GATHER_SECONDS
+        try:
+            async with asyncio.timeout(seconds):
+                while self.unanswered_bytes >= MAX_UNANSWERED_BYTES:
+                    self._has_room.clear()
+                    await self._has_room.wait()
+        except TimeoutError:
+            if self.unanswered_bytes < MAX_UNANSWERED_BYTES:
+                return
+            message = f"a record for the topic {topic} found no room within {seconds:g} seconds: 32 MiB are unanswered"
+            raise self._spoil_transaction(send_timed_out(message, may_be_stored=False)) from None
+
+    async def time_out(self, topic: str, batch: Batch, index: int, seconds: float) -> Place:
+        """End the wait of a `send`. Raise its error, unless the answer has just arrived."""
+        if batch.done.done():
+            return batch.place(index)
+        raise self._spoil_transaction(self._writers[topic].time_out(batch, index, seconds))
 
     async def flush(self) -> None:
         with self._lock:
@@ -161,7 +187,7 @@ class Producer:
         writer = self._writers.get(topic)
         if writer is None:
             writer = self._writers[topic] = TopicWriter(self, topic)
-        batch = Batch(self._loop.time())
+        batch = Batch(monotonic(), self.timeout_seconds)
         self._loop.call_soon_threadsafe(self._wake, writer)
         writer.waiting.append(batch)
         self._unanswered.add(batch)
@@ -185,6 +211,9 @@ class Producer:
             return ended if self.transaction else closed()
         message, remedy = f"a record for the topic {topic} has {size} bytes", "Keep records below 16 MiB."
         error = InvalidArgumentError(StatusCode.INVALID_ARGUMENT, "MESSAGE_TOO_LARGE", message, remedy)
+        return self._spoil_transaction(error)
+
+    def _spoil_transaction(self, error: StreamBusError) -> StreamBusError:
         if self.transaction:
             self.failure = self.failure or error
         return error

@@ -3,11 +3,12 @@
 import asyncio
 import random
 from collections import deque
+from time import monotonic
 from typing import TYPE_CHECKING
 
-from .._errors import StreamBusError, broken, refused
+from .._errors import StreamBusError, broken, refused, send_timed_out
 from .._proto import streambus_pb2 as pb
-from .batch import ANSWER_SECONDS, BATCH_BYTES, Append, Batch
+from .batch import BATCH_BYTES, Append, Batch
 from .calls import Duplex, Retrier
 
 if TYPE_CHECKING:
@@ -31,6 +32,8 @@ class TopicWriter:
         self._call: Duplex[pb.ProduceResponse] | None = None
         self._was_opened = False
         self._limit: asyncio.Timeout | None = None
+        self._expiry: asyncio.TimerHandle | None = None
+        self._retrier = Retrier(owner.connection, f"The producer for {topic}")
         self._task: asyncio.Task[None] | None = None
 
     def wake(self) -> None:
@@ -47,21 +50,36 @@ class TopicWriter:
     def abandon(self, error: StreamBusError) -> None:
         if self._task:
             self._task.cancel()
+        if self._expiry:
+            self._expiry.cancel()
         self._was_opened = False
         self._fail(error)
 
+    def time_out(self, batch: Batch, index: int, seconds: float) -> StreamBusError:
+        """Return the error for a `send` that stops waiting. Withdraw its record, unless that may have been sent."""
+        error = self._timed_out(seconds, may_be_stored=batch.is_final)
+        if not batch.is_final:
+            self._owner.seal(self._topic, batch)
+            batch.withdrawn[index] = error
+            if len(batch.withdrawn) == len(batch.sizes):
+                self.waiting.remove(batch)
+                self._fail_rest(batch, error)
+                self._move_limit()
+        return error
+
     async def _run(self) -> None:
         while self._oldest():
-            retrier = Retrier(self._owner.connection)
             try:
                 async with asyncio.timeout(None) as self._limit:
                     self._move_limit()
-                    await self._deliver(retrier)
+                    await self._deliver(self._retrier)
             except TimeoutError:
+                self._expire()
                 # A record that arrives just as the idle time ends gets a new call.
-                if self._has_expired():
-                    self._fail(retrier.timed_out(f"a record for the topic {self._topic}", ANSWER_SECONDS))
+                if self._open and self._open[0].batch.retries_until <= monotonic():
+                    self._fail_open(self._timed_out(self._owner.timeout_seconds, may_be_stored=True))
             except StreamBusError as error:
+                self._retrier.reset()
                 self._fail(error)
             except BaseException as error:
                 self._was_opened = False
@@ -93,6 +111,8 @@ class TopicWriter:
             case "opened":
                 self._identity.producer = response.opened.producer
                 self._call, self._was_opened = call, True
+                if not self._oldest():
+                    retrier.note_progress()
                 for append in self._open:
                     call.send(append.request)
             case "resend":
@@ -101,9 +121,8 @@ class TopicWriter:
                     call.send(append.request)
             case "appended":
                 self._require_oldest(response.appended.number)
-                append = self._open.popleft()
-                self._owner.settle(self._topic, append.batch, append.indexes, response.appended.places)
                 retrier.note_progress()
+                self._settle(self._open.popleft(), response.appended.places)
             case _:
                 return
         self._send_waiting(is_due=True)
@@ -116,7 +135,7 @@ class TopicWriter:
         self._require_oldest(resend.number)
         append = self._open[0]
         append.request.append.skips.extend(resend.skips)
-        for refusal in resend.refusals:
+        for refusal in () if append.is_overdue else resend.refusals:
             error = refused(refusal.problem.name, refusal.problem.message, refusal.problem.remedy)
             self._owner.refuse(self._topic, append.batch, append.indexes[refusal.index], error)
 
@@ -126,6 +145,7 @@ class TopicWriter:
         while self._call and len(self._open) < MAX_OPEN_APPENDS and len(self.waiting) > (0 if is_due else 1):
             batch = self.waiting[0]
             self._owner.seal(self._topic, batch)
+            batch.finalize()
             if not batch.sizes:
                 # Ctrl-C interrupted its first record.
                 self._owner.settle(self._topic, self.waiting.popleft(), range(0), pb.Places())
@@ -143,28 +163,52 @@ class TopicWriter:
         self._move_limit()
 
     def _move_limit(self) -> None:
+        loop = asyncio.get_running_loop()
         if self._limit and not self._limit.expired():
             oldest = self._oldest()
-            self._limit.reschedule(oldest.deadline if oldest else asyncio.get_running_loop().time() + IDLE_SECONDS)
+            self._limit.reschedule(loop.time() + (oldest.retries_until - monotonic() if oldest else IDLE_SECONDS))
+        if self._expiry:
+            self._expiry.cancel()
+        awaited = next((append.batch for append in self._open if not append.is_overdue), None)
+        if awaited or self.waiting:
+            self._expiry = loop.call_later((awaited or self.waiting[0]).deadline - monotonic(), self._expire)
 
     def _oldest(self) -> Batch | None:
         return self._open[0].batch if self._open else self.waiting[0] if self.waiting else None
 
-    def _has_expired(self) -> bool:
-        oldest = self._oldest()
-        return oldest is not None and oldest.deadline <= asyncio.get_running_loop().time()
+    def _expire(self) -> None:
+        """Report the records whose time is up."""
+        now, seconds = monotonic(), self._owner.timeout_seconds
+        for append in self._open:
+            if append.batch.deadline <= now:
+                self._settle(append, self._timed_out(seconds, may_be_stored=True))
+                append.is_overdue = True
+        while self.waiting and self.waiting[0].deadline <= now:
+            self._fail_rest(self.waiting.popleft(), self._timed_out(seconds, may_be_stored=False))
+        self._move_limit()
+
+    def _timed_out(self, seconds: float, *, may_be_stored: bool) -> StreamBusError:
+        message = self._retrier.describe_timeout(f"a record for the topic {self._topic}", seconds)
+        return send_timed_out(message, may_be_stored=may_be_stored)
+
+    def _settle(self, append: Append, answer: pb.Places | StreamBusError) -> None:
+        if not append.is_overdue:
+            self._owner.settle(self._topic, append.batch, append.indexes, answer)
 
     def _fail(self, error: StreamBusError) -> None:
         # Count first: a thread that sees the failure may add a record, which deserves its own attempt.
-        waiting_count = len(self.waiting)
-        while self._open:
-            append = self._open.popleft()
-            self._owner.settle(self._topic, append.batch, append.indexes, error)
+        waiting_count = 0 if self._was_opened else len(self.waiting)
+        self._fail_open(error)
         for _ in range(waiting_count):
-            if self._was_opened and not self._has_expired():
-                break
-            batch = self.waiting.popleft()
-            self._owner.seal(self._topic, batch)
-            self._owner.settle(self._topic, batch, batch.take_rest(), error)
+            self._fail_rest(self.waiting.popleft(), error)
+
+    def _fail_open(self, error: StreamBusError) -> None:
+        while self._open:
+            self._settle(self._open.popleft(), error)
         if not self._owner.transaction:
             self._identity = pb.ProduceRequest.Open(topic=self._topic, can_resend=True)
+
+    def _fail_rest(self, batch: Batch, error: StreamBusError) -> None:
+        self._owner.seal(self._topic, batch)
+        batch.finalize()
+        self._owner.settle(self._topic, batch, batch.take_rest(), error)

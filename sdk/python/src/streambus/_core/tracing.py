@@ -11,6 +11,9 @@ from .._proto import streambus_pb2 as pb
 from .._types import Place, Record
 from .._version import __version__
 
+# OpenTelemetry keeps this many by default.
+_MAX_LINKS = 128
+
 _tracer: Tracer | None = None
 
 
@@ -50,24 +53,49 @@ def end_send(span: Span, outcome: Place | StreamBusError) -> None:
     span.end()
 
 
-@contextmanager
-def processing(tracer: Tracer, group: str, record: Record) -> Iterator[None]:
-    headers = {name: value.decode(errors="replace") for name, value in record.headers if value}
-    attributes = {**_attributes("process", record.topic), **_place(record), "messaging.consumer.group.name": group}
-    token = context.attach(propagate.extract(headers, context.Context()))
-    try:
-        span = tracer.start_span(f"process {record.topic}", None, SpanKind.CONSUMER, attributes)
+def start_process(
+    tracer: Tracer, group: str, item: Record | list[Record], parent: context.Context | None = None
+) -> Span:
+    """Return a child of the record's span. A batch has no parent, and links to the spans of its records."""
+    first = item if isinstance(item, Record) else item[0]
+    name, attributes = f"process {first.topic}", _attributes("process", first.topic)
+    attributes |= {**_place(first), "messaging.consumer.group.name": group}
+    if isinstance(item, Record):
+        return tracer.start_span(name, parent or _extract(item), SpanKind.CONSUMER, attributes)
+    attributes["messaging.batch.message_count"] = len(item)
+    senders = (trace.get_current_span(_extract(record)).get_span_context() for record in item[:_MAX_LINKS])
+    links = [trace.Link(sender) for sender in senders if sender.is_valid]
+    return tracer.start_span(name, context.Context(), SpanKind.CONSUMER, attributes, links)
+
+
+def end_process(span: Span, failure: BaseException | None) -> None:
+    if failure is not None:
         # An exception's text may quote the record, so it is left out.
-        with trace.use_span(span, end_on_exit=True, record_exception=False, set_status_on_exception=False):
-            try:
-                yield
-            except Exception as error:
-                name = error.name if isinstance(error, StreamBusError) else type(error).__qualname__
-                span.set_attribute("error.type", name)
-                span.set_status(trace.StatusCode.ERROR)
-                raise
+        name = failure.name if isinstance(failure, StreamBusError) else type(failure).__qualname__
+        span.set_attribute("error.type", name)
+        span.set_status(trace.StatusCode.ERROR)
+    span.end()
+
+
+@contextmanager
+def processing(tracer: Tracer, group: str, item: Record | list[Record]) -> Iterator[None]:
+    # The record's context may also have baggage.
+    parent = _extract(item) if isinstance(item, Record) else None
+    span, failure = start_process(tracer, group, item, parent), None
+    token = context.attach(trace.set_span_in_context(span, parent))
+    try:
+        yield
+    except Exception as error:
+        failure = error
+        raise
     finally:
         context.detach(token)
+        end_process(span, failure)
+
+
+def _extract(record: Record) -> context.Context:
+    headers = {name: value.decode(errors="replace") for name, value in record.headers if value}
+    return propagate.extract(headers, context.Context())
 
 
 def _attributes(operation: str, topic: str) -> dict[str, str | int]:

@@ -4,22 +4,20 @@ import asyncio
 from collections.abc import Awaitable, Callable
 from typing import TypeAlias
 
-from .._errors import StreamBusError, UnavailableError, usage
+from .._errors import StreamBusError, UnavailableError
 from .calls import log
-from .convert import MAX_INT32
 from .lease import Turn
-from .member import Member
+from .member import Member, Work
 from .producer import Producer
 from .transactor import Transactor
 
 Handle: TypeAlias = Callable[[Turn, Producer], Awaitable[None]]
 
 
-async def transform(member: Member, transactor: Transactor, handle: Handle, thread: object = None) -> None:
-    """Run the member. `thread` is that of a blocking handler."""
-    if member.concurrency != 1:
-        remedy = "Use 1 to transform. For more, run several consumers, each with its own transactional id."
-        raise usage(f"concurrency is {member.concurrency}", remedy)
+def in_transactions(member: Member, transactor: Transactor, handle: Handle, thread: object = None) -> Work:
+    """Return the member's work. `thread` is that of a blocking handler."""
+    remedy = "Use 1 to transform. For more, run several consumers, each with its own transactional id."
+    member.require_one_at_a_time(remedy)
 
     async def work(turn: Turn) -> None:
         try:
@@ -36,12 +34,10 @@ async def transform(member: Member, transactor: Transactor, handle: Handle, thre
             raise transactor.fatal
         if turn.failure is None:
             turn.finish()
-            turn.lease.max_turn_records = min(2 * turn.lease.max_turn_records, MAX_INT32)
-        elif turn.started > 1:
-            log.warning("A transaction of %s failed, and is repeated in parts: %s", member.group, turn.failure)
-            turn.lease.max_turn_records, turn.failure = turn.started // 2, None
+        if failure := turn.resize():
+            log.warning("A transaction of %s failed, and is repeated in parts: %s", member.group, failure)
 
-    await member.run(work)
+    return work
 
 
 async def _transact(turn: Turn, transactor: Transactor, records: Producer, handle: Handle) -> None:

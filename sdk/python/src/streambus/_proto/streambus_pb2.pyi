@@ -327,7 +327,7 @@ class ConsumeRequest(_message.Message):
     def __init__(self, join: _Optional[_Union[ConsumeRequest.Join, _Mapping]] = ..., ack: _Optional[_Union[ConsumeRequest.Ack, _Mapping]] = ..., nack: _Optional[_Union[ConsumeRequest.Nack, _Mapping]] = ..., release: _Optional[_Union[ConsumeRequest.Release, _Mapping]] = ..., heartbeat: _Optional[_Union[ConsumeRequest.Heartbeat, _Mapping]] = ..., enlist: _Optional[_Union[ConsumeRequest.Enlist, _Mapping]] = ...) -> None: ...
 
 class ConsumeResponse(_message.Message):
-    __slots__ = ("joined", "lease", "delivery", "revoke", "enlisted", "warning")
+    __slots__ = ("joined", "lease", "delivery", "revoke", "enlisted", "warning", "assignment")
     class Joined(_message.Message):
         __slots__ = ("heartbeat_ms", "member_id")
         HEARTBEAT_MS_FIELD_NUMBER: _ClassVar[int]
@@ -351,10 +351,24 @@ class ConsumeResponse(_message.Message):
         attempt: int
         def __init__(self, id: _Optional[int] = ..., topic: _Optional[str] = ..., topic_id: _Optional[str] = ..., partition: _Optional[int] = ..., offset: _Optional[int] = ..., attempt: _Optional[int] = ...) -> None: ...
     class Revoke(_message.Message):
-        __slots__ = ("lease",)
+        __slots__ = ("lease", "keeps_partition")
         LEASE_FIELD_NUMBER: _ClassVar[int]
+        KEEPS_PARTITION_FIELD_NUMBER: _ClassVar[int]
         lease: int
-        def __init__(self, lease: _Optional[int] = ...) -> None: ...
+        keeps_partition: bool
+        def __init__(self, lease: _Optional[int] = ..., keeps_partition: bool = ...) -> None: ...
+    class Assignment(_message.Message):
+        __slots__ = ("partitions",)
+        class Partition(_message.Message):
+            __slots__ = ("topic_id", "partition")
+            TOPIC_ID_FIELD_NUMBER: _ClassVar[int]
+            PARTITION_FIELD_NUMBER: _ClassVar[int]
+            topic_id: str
+            partition: int
+            def __init__(self, topic_id: _Optional[str] = ..., partition: _Optional[int] = ...) -> None: ...
+        PARTITIONS_FIELD_NUMBER: _ClassVar[int]
+        partitions: _containers.RepeatedCompositeFieldContainer[ConsumeResponse.Assignment.Partition]
+        def __init__(self, partitions: _Optional[_Iterable[_Union[ConsumeResponse.Assignment.Partition, _Mapping]]] = ...) -> None: ...
     class Enlisted(_message.Message):
         __slots__ = ("problem",)
         PROBLEM_FIELD_NUMBER: _ClassVar[int]
@@ -366,13 +380,15 @@ class ConsumeResponse(_message.Message):
     REVOKE_FIELD_NUMBER: _ClassVar[int]
     ENLISTED_FIELD_NUMBER: _ClassVar[int]
     WARNING_FIELD_NUMBER: _ClassVar[int]
+    ASSIGNMENT_FIELD_NUMBER: _ClassVar[int]
     joined: ConsumeResponse.Joined
     lease: ConsumeResponse.Lease
     delivery: Delivery
     revoke: ConsumeResponse.Revoke
     enlisted: ConsumeResponse.Enlisted
     warning: Problem
-    def __init__(self, joined: _Optional[_Union[ConsumeResponse.Joined, _Mapping]] = ..., lease: _Optional[_Union[ConsumeResponse.Lease, _Mapping]] = ..., delivery: _Optional[_Union[Delivery, _Mapping]] = ..., revoke: _Optional[_Union[ConsumeResponse.Revoke, _Mapping]] = ..., enlisted: _Optional[_Union[ConsumeResponse.Enlisted, _Mapping]] = ..., warning: _Optional[_Union[Problem, _Mapping]] = ...) -> None: ...
+    assignment: ConsumeResponse.Assignment
+    def __init__(self, joined: _Optional[_Union[ConsumeResponse.Joined, _Mapping]] = ..., lease: _Optional[_Union[ConsumeResponse.Lease, _Mapping]] = ..., delivery: _Optional[_Union[Delivery, _Mapping]] = ..., revoke: _Optional[_Union[ConsumeResponse.Revoke, _Mapping]] = ..., enlisted: _Optional[_Union[ConsumeResponse.Enlisted, _Mapping]] = ..., warning: _Optional[_Union[Problem, _Mapping]] = ..., assignment: _Optional[_Union[ConsumeResponse.Assignment, _Mapping]] = ...) -> None: ...
 
 class Problem(_message.Message):
     __slots__ = ("name", "message", "remedy")
@@ -783,9 +799,11 @@ class DescribeClusterRequest(_message.Message):
     def __init__(self) -> None: ...
 
 class DescribeClusterResponse(_message.Message):
-    __slots__ = ("cluster_id", "brokers")
+    __slots__ = ("cluster_id", "brokers", "grpc_addresses")
     CLUSTER_ID_FIELD_NUMBER: _ClassVar[int]
     BROKERS_FIELD_NUMBER: _ClassVar[int]
+    GRPC_ADDRESSES_FIELD_NUMBER: _ClassVar[int]
     cluster_id: str
     brokers: _containers.RepeatedScalarFieldContainer[str]
-    def __init__(self, cluster_id: _Optional[str] = ..., brokers: _Optional[_Iterable[str]] = ...) -> None: ...
+    grpc_addresses: _containers.RepeatedScalarFieldContainer[str]
+    def __init__(self, cluster_id: _Optional[str] = ..., brokers: _Optional[_Iterable[str]] = ..., grpc_addresses: _Optional[_Iterable[str]] = ...) -> None: ...

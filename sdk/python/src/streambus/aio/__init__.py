@@ -5,7 +5,8 @@ from ._client import Client, connect
 from ._consumer import Consumer
 from ._keys import Keys
 from ._reader import Reader
-from ._sender import Receipt, Sender
+from ._receipt import Receipt
+from ._sender import Sender
 from ._stream import Stream
 from ._transactions import Transaction, TransactionalProducer
 

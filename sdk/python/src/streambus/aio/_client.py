@@ -2,14 +2,17 @@
 
 import asyncio
 from collections.abc import Callable, Generator, Iterable
-from typing import Any, Self
+from datetime import datetime, timedelta
+from typing import Any, Literal, Self
 from weakref import WeakSet
 
+from .._core.assignment import Hook, Hooks
 from .._core.connection import Connection
 from .._core.convert import milliseconds, set_from, to_start, whole
 from .._core.credentials import TokenSource
-from .._core.lease import current_turn
+from .._core.job import current_job
 from .._core.member import Member
+from .._core.options import Options
 from .._core.producer import Producer
 from .._core.subscription import deliveries
 from .._core.transactor import Transactor
@@ -18,6 +21,7 @@ from .._proto import streambus_pb2 as pb
 from .._types import TLS, Record, Retry, Start
 from ._admin import Admin
 from ._consumer import Consumer
+from ._iteration import Iteration
 from ._keys import Keys
 from ._reader import Reader
 from ._sender import Sender
@@ -51,7 +55,8 @@ class Client(Sender):
 
         Args:
             topic: The topic.
-            start: `earliest`, `latest`, `-15m`, `-10`, an ISO time, or the next offset of each partition.
+            start: A datetime with a zone, a timedelta for how long ago, the next offset of each partition, or
+                `earliest`, `latest`, `-15m`, `-10` or an ISO time.
             partitions: The default is all, including those that are added later.
             filter: The broker sends only records that match, as with `value.total > 100`.
             until_end: End at the records that are the newest when reading begins.
@@ -69,7 +74,7 @@ class Client(Sender):
         group: str,
         topics: str | Iterable[str],
         *,
-        start: str = "earliest",
+        start: str | datetime | timedelta = "earliest",
         filter: str | None = None,
         retry: Retry | None = None,
         dead_letters: str | None = None,
@@ -78,13 +83,17 @@ class Client(Sender):
         session_timeout: float = 10,
         progress_timeout: float = 300,
         buffer_bytes: int = 8 << 20,
+        on_assign: Hook | None = None,
+        on_revoke: Hook | None = None,
+        on_lost: Hook | None = None,
     ) -> Consumer:
-        """Return a member of a group, which joins when you run it.
+        """Return a member of a group, which joins when you run it or loop over it.
 
         Args:
             group: Its members share the partitions.
             topics: One name, or several.
-            start: For partitions without a committed offset: `earliest`, `latest`, `-15m`, `-10` or an ISO time.
+            start: For partitions without a committed offset: a datetime with a zone, a timedelta for how long ago, or
+                `earliest`, `latest`, `-15m`, `-10` or an ISO time.
             filter: The broker sends only records that match, as with `value.total > 100`.
             retry: The default is five attempts, with pauses from a second to a minute.
             dead_letters: The topic that gets a record after its last attempt. Without it, the partition stops there.
@@ -93,7 +102,14 @@ class Client(Sender):
             session_timeout: After this many silent seconds, the member loses its partitions.
             progress_timeout: How many seconds a handler may take for one record.
             buffer_bytes: How much the broker sends ahead of the handlers.
+            on_assign: Called with a `TopicPartition` before its first record. A hook that raises stops the consumer.
+            on_revoke: Called after its last record, before another member gets it, and at a clean stop.
+            on_lost: Called instead if another member may have the partition already. The default is `on_revoke`.
         """
+        hooks = Hooks(on_assign, on_revoke, on_lost)
+        for name, hook in hooks._asdict().items():
+            if hook is not None and not callable(hook):
+                raise usage(f"{name} is {hook!r}", "Pass a function that takes a TopicPartition.")
         retry = retry or Retry()
         if not isinstance(retry, Retry):
             raise usage(f"retry is {retry!r}", "Pass streambus.Retry(attempts=3), for example.")
@@ -113,7 +129,7 @@ class Client(Sender):
             ),
         )
         set_from(join, start)
-        member = Member(self._connection, join, whole("concurrency", concurrency, 1))
+        member = Member(self._connection, join, whole("concurrency", concurrency, 1), hooks)
         self._members.add(member)
         return Consumer(member)
 
@@ -136,20 +152,27 @@ class Client(Sender):
 
     async def close(self) -> None:
         """Stop the consumers, flush, and disconnect. It raises what `flush` raises."""
-        turn = current_turn.get()
-        if turn and turn.is_handling and turn.member in self._members:
-            error = usage("a handler can't close its client, which waits for it", "Call consumer.stop() instead.")
-            turn.member.stop(error)
-            raise error
+        members = await self._stop_members()
         try:
-            for member in self._members:
-                member.stop()
-            if tasks := [member.task for member in self._members if member.task]:
+            for member in members:
+                if isinstance(member.iteration, Iteration):
+                    member.iteration.end_if_unattended()
+            if tasks := [member.task for member in members if member.task]:
                 await asyncio.wait(tasks)
             await self._producer.close()
         finally:
             self._producer.abandon(closed())
             await self._connection.close()
+
+    async def _stop_members(self) -> list[Member]:
+        job = current_job.get()
+        if job and job.is_handling and job.member in self._members:
+            error = usage("a handler can't close its client, which waits for it", "Call consumer.stop() instead.")
+            job.member.stop(error)
+            raise error
+        for member in self._members:
+            member.stop()
+        return list(self._members)
 
     async def __aenter__(self) -> Self:
         return self
@@ -187,6 +210,19 @@ def connect(
     token: TokenSource | None = None,
     tls: TLS | None = None,
     allow_plaintext_token: bool = False,
+    name: str | None = None,
+    connect_timeout: float | None = None,
+    send_timeout: float = 120,
+    compression: Literal["gzip"] | None = None,
+    discovery: bool = True,
 ) -> Connecting:
     """Connect as `streambus.connect` does, with `await` or `async with`. The token function may be async."""
-    return Connecting(lambda: Connection(servers, token, tls, allow_plaintext_token))
+    options = Options(
+        allow_plaintext_token=allow_plaintext_token,
+        name=name,
+        connect_timeout=connect_timeout,
+        send_timeout=send_timeout,
+        compression=compression,
+        discovery=discovery,
+    )
+    return Connecting(lambda: Connection(servers, token, tls, options))

@@ -2,8 +2,11 @@
 
 import asyncio
 from collections import deque
-from collections.abc import AsyncGenerator
+from collections.abc import AsyncGenerator, AsyncIterator
 from typing import Generic, Self, TypeVar
+
+from .._core.batches import DEFAULT_MAX_RECORDS
+from .._core.convert import whole
 
 Item = TypeVar("Item")
 
@@ -47,6 +50,14 @@ class Reader(Generic[Item]):
             raise StopAsyncIteration
         return self._items.popleft()
 
+    def batches(self, max_records: int = DEFAULT_MAX_RECORDS) -> AsyncIterator[list[Item]]:
+        """Iterate over lists of the items that have arrived, without waiting for more. Records share a partition."""
+        return _Batches(self, whole("max_records", max_records, 1))
+
+    async def _take(self, count: int) -> list[Item]:
+        await self._fill()
+        return [self._items.popleft() for _ in range(min(count, len(self._items)))]
+
     async def _fill(self) -> bool:
         while not self._items and not self._is_ended:
             await self._wait_for_page()
@@ -68,3 +79,16 @@ class Reader(Generic[Item]):
         self._items.extend(page or ())
         # A failed task stays, so that later reads fail too.
         self._fetching = None
+
+
+class _Batches(AsyncIterator[list[Item]]):
+    """Unlike a generator, it survives a cancelled wait."""
+
+    def __init__(self, reader: Reader[Item], max_records: int) -> None:
+        self._reader = reader
+        self._max_records = max_records
+
+    async def __anext__(self) -> list[Item]:
+        if batch := await self._reader._take(self._max_records):
+            return batch
+        raise StopAsyncIteration

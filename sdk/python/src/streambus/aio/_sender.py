@@ -1,31 +1,12 @@
 """Sending records, for clients and transactions."""
 
 import asyncio
-from collections.abc import Generator
-from typing import Any
+from contextlib import suppress
+from time import monotonic
 
-from .._core.batch import Batch
 from .._core.producer import MAX_UNANSWERED_BYTES, Producer
 from .._types import Data, Headers, Place
-
-
-class Receipt:
-    """The coming answer for a record. Awaiting it returns the record's place, or raises its error."""
-
-    __slots__ = ("_batch", "_index")
-
-    def __init__(self, batch: Batch, index: int) -> None:
-        self._batch = batch
-        self._index = index
-
-    def done(self) -> bool:
-        """Return whether the answer has arrived."""
-        return self._batch.done.done()
-
-    def __await__(self) -> Generator[Any, None, Place]:
-        if not self.done():
-            yield from asyncio.wrap_future(self._batch.done)
-        return self._batch.place(self._index)
+from ._receipt import Receipt
 
 
 class Sender:
@@ -43,15 +24,27 @@ class Sender:
         headers: Headers | None = None,
         partition: int | None = None,
         timestamp_ms: int | None = None,
+        timeout: float | None = None,
     ) -> Place:
-        """Send a record, and wait until it is stored. The client retries for two minutes, and stores it once.
+        """Send a record, and wait until it is stored. The client retries until the timeout, and stores it once.
 
         A value of None is a tombstone. Without `partition` the key chooses one, so records with one key keep their
         order. The default of `timestamp_ms` is the broker's time. Cancelling the wait doesn't withdraw the record.
+
+        Raises:
+            SendTimeoutError: There was no answer within `timeout` seconds, which can shorten the client's
+                `send_timeout`. The error says whether the record may still be stored.
         """
-        await self._producer.wait_for_room()
-        batch, index = self._producer.add(topic, value, key, headers, partition, timestamp_ms, is_unattended=False)
-        return await Receipt(batch, index)
+        producer = self._producer
+        seconds = producer.seconds_for(timeout)
+        deadline = monotonic() + seconds
+        if producer.unanswered_bytes >= MAX_UNANSWERED_BYTES:
+            await producer.wait_for_room(topic, seconds)
+        batch, index = producer.add(topic, value, key, headers, partition, timestamp_ms, is_unattended=False)
+        with suppress(TimeoutError):
+            async with asyncio.timeout(deadline - monotonic()):
+                return await Receipt(batch, index)
+        return await producer.time_out(topic, batch, index, seconds)
 
     async def write(
         self,
@@ -65,7 +58,7 @@ class Sender:
     ) -> Receipt:
         """Like `send`, but wait only while 32 MiB are unanswered. The receipt and the next `flush` raise a failure."""
         if self._producer.unanswered_bytes >= MAX_UNANSWERED_BYTES:
-            await self._producer.wait_for_room()
+            await self._producer.wait_for_room(topic)
         batch, index = self._producer.add(topic, value, key, headers, partition, timestamp_ms, is_unattended=True)
         if index % 128 == 127 or index == 0:
             # A loop of writes must let the event loop send them.

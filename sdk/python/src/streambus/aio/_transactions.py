@@ -5,7 +5,7 @@ from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager
 
 from .._core.transactor import Transactor
-from .._core.transform import transform
+from .._core.transform import in_transactions
 from .._types import Record
 from ._consumer import Consumer
 from ._sender import Sender
@@ -41,6 +41,7 @@ class TransactionalProducer:
         The handler may get a record again. Only what it writes to the transaction happens exactly once.
         """
         member = consumer._member
-        await transform(member, self._transactor, lambda turn, records: turn.run_async(handler, Transaction(records)))
+        work = in_transactions(member, self._transactor, lambda turn, out: turn.run_async(handler, Transaction(out)))
+        await member.run(work)
         if member.failure is not None:
             raise member.failure
