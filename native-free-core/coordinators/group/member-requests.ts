@@ -106,6 +106,9 @@ export class MemberRequests {
   join(request: MachineRequest, join: codecs.JoinGroupRequest): codecs.JoinGroupResponse {
     const { store, notifier } = this.parts
     checkGroupName(join.group)
+    // A repeated join may arrive after the member's successor, and must not replace it in turn.
+    const successor = store.get(join.group)?.membership.successorOf(join.memberId)
+    if (successor !== undefined) throw refusals.fencedInstance(join.group, successor.facts.instanceId)
     const facts = factsOf(join, request)
     const { group, member } = this.admit(join, facts)
     if (join.instanceId === onlyInstance) group.membership.keepForever()
