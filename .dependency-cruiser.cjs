@@ -11,8 +11,8 @@ const coreLayers = ['base', 'wire', 'storage', 'cluster', 'threads', 'coordinato
 const srcLayers = ['terminal', 'client', 'broker', 'tools', 'operator', 'cli']
 const frontEndLayers = [
   'event-loop cluster-access tracing auth connections fair shards requests validation quotas workers compression',
-  'groups transactions reads keys streams figures pipeline schemas oidc audit admission access operations http forwarding',
-  'router front-end-services',
+  'groups transactions reads keys streams figures pipeline schemas oidc audit admission access operations',
+  'http forwarding router front-end-services',
 ].flatMap((line) => line.split(' '))
 
 /** A layer is a folder or a single file. */

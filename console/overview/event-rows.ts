@@ -22,7 +22,8 @@ export function eventRowsOf(events: readonly HistoryEvent[], maxRows: number): E
   }
   const all = [...rows.values()]
   // A flapping broker must leave some room for what people did.
-  const notable = all.filter(({ kind }) => kind !== 'change').slice(0, maxRows - 2)
-  const kept = new Set([...notable, ...all.filter((row) => !notable.includes(row)).slice(0, maxRows - notable.length)])
+  const changes = all.filter(({ kind }) => kind === 'change')
+  const notable = all.filter(({ kind }) => kind !== 'change').slice(0, maxRows - Math.min(2, changes.length))
+  const kept = new Set([...notable, ...changes.slice(0, maxRows - notable.length)])
   return all.filter((row) => kept.has(row))
 }

@@ -33,7 +33,8 @@ function State({ of }: { of: ConnectorSummary }): JSX.Element {
 export function ConnectorList({ summary: { connectors, connectorError } }: { summary: PipelineSummary }): JSX.Element {
   if (connectors.length === 0 && connectorError === '') {
     const text =
-      'Connectors bring changes from PostgreSQL, and send records to webhooks. To see them, you need the right to read _connectors and _connector_state.'
+      'Connectors bring changes from PostgreSQL, and send records to webhooks. ' +
+      'To see them, you need the right to read _connectors and _connector_state.'
     return (
       <Notice title="There are no connectors" text={text}>
         <Command text={commandLine('connect --config connectors.yaml')} />
@@ -42,7 +43,7 @@ export function ConnectorList({ summary: { connectors, connectorError } }: { sum
   }
   return (
     <>
-      {connectorError && <p class="caveat">What follows is out of date: {connectorError}.</p>}
+      {connectorError && <p class="caveat">This list may be incomplete or out of date: {connectorError}.</p>}
       <Table
         label="Connectors"
         columns={[

@@ -75,8 +75,7 @@ function Details({ flow }: { flow: FlowSummary }): JSX.Element {
           </dd>
           <dt>Processed</dt>
           <dd>
-            {countOf(counts.records, 'record')} in all stages, since {processes > 1 ? 'its processes' : 'its process'}{' '}
-            started
+            {countOf(counts.records, 'record')} in all stages, since its process{processes > 1 && 'es'} started
           </dd>
           <dt>Late records</dt>
           <dd class={counts.late > 0 ? 'warn' : ''}>{exactText(counts.late)}</dd>

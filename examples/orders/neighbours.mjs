@@ -5,7 +5,9 @@ import { cleanups, ending } from './programs.mjs'
 
 const refundSchema = { type: 'object', properties: { cents: { type: 'integer' } }, required: ['cents'] }
 
-/** @type {(connect: typeof import('streambus').connect, server: string) => Promise<(refund: object) => Promise<unknown>>} */
+/** @typedef {(refund: object) => Promise<unknown>} SendRefund */
+
+/** @type {(connect: typeof import('streambus').connect, server: string) => Promise<SendRefund>} */
 export async function startNeighbours(connect, server) {
   const client = await connect({ server, clientName: 'refunds-service' })
   cleanups.push(() => client.close())

@@ -28,7 +28,11 @@ const insertOrders = `
   FROM generate_series(1, 5)`
 
 const faults = ['postgres', 'webhook', 'schema', 'flow', 'backups']
-const faultAfterSeconds = 5
+/**
+ * The webhook fails first, because it gets no records once the others have begun.
+ * @type {(fault: string) => number}
+ */
+const startSecondOf = (fault) => (fault === 'webhook' ? 0 : 15)
 /** The faults that have begun. */
 const broken = new Set()
 
@@ -101,7 +105,7 @@ Ctrl-C ends everything and deletes the data.`)
     },
   }
   for (let seconds = 0; ; seconds++) {
-    for (const fault of seconds === faultAfterSeconds ? wanted : []) {
+    for (const fault of wanted.filter((one) => startSecondOf(one) === seconds)) {
       broken.add(fault)
       await breakers[fault]?.()
       console.log(`Broken on purpose: ${fault}. Look for it in the console.`)

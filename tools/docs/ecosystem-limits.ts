@@ -1,7 +1,8 @@
 /**
- * The sections of limit-table.ts for schemas, flows and connectors.
+ * The sections of limit-table.ts for schemas, flows, connectors and the pipeline.
  * Runs on: documentation tool and tests. Touches: nothing.
  */
+import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import { formatQuantity } from '#core/base/config/quantity.js'
 import { schemaLimits as limits } from '#core/base/config/schema-limits.js'
 import type { LimitRow } from './limit-table.js'
@@ -115,6 +116,38 @@ export const ecosystemLimits: Readonly<Record<string, readonly LimitRow[]>> = {
       limit: '64, and 4KiB together',
       effect: '`streambus-headers-omitted` counts the rest.',
       test: 'connect/webhook.test.ts > passes on',
+    },
+  ],
+  'The pipeline in the console': [
+    {
+      what: 'Writers that a broker remembers, by topic, user and client',
+      limit: `${fixedLimits.pipelineWriters.toLocaleString('en')}, for an hour; one answer has 2,000 of each broker`,
+      effect: 'The one that has been quiet for longest is forgotten.',
+      test: 'unit/frontend/pipeline.test.ts > forgets the quietest writers',
+    },
+    {
+      what: 'Processes of flows that a broker remembers',
+      limit: `${fixedLimits.flowProcesses}, for a week`,
+      effect: 'The oldest report of the user with the most is forgotten.',
+      test: 'unit/frontend/pipeline.test.ts > of the user who has the most',
+    },
+    {
+      what: "A flow's report",
+      limit: `${fixedLimits.flowReportCharacters.toLocaleString('en')} characters`,
+      effect: 'The broker refuses it. Our client leaves out the steps of so large a flow.',
+      test: 'scenario/pipeline.test.ts > refuses a report',
+    },
+    {
+      what: 'Groups of workers whose connectors a broker reads',
+      limit: String(fixedLimits.connectorGroups),
+      effect: 'The console says so, and the others have no metric. `streambus connect list` shows all.',
+      test: 'scenario/pipeline.test.ts > groups of workers',
+    },
+    {
+      what: 'Nodes of a map',
+      limit: `${fixedLimits.mapNodes}, up to 5 edges from the middle, and 10 on each side of a node`,
+      effect: 'Stuck and busy edges come first. A node says how many of its neighbours are left out.',
+      test: 'unit/frontend/pipeline.test.ts > among 5,000 topics',
     },
   ],
 }

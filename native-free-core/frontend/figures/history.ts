@@ -198,14 +198,9 @@ export class History {
   private remember(event: BrokerEvent): void {
     this.events.push(event)
     if (this.events.length <= fixedLimits.historyEvents) return
-    // Changes go first, so that they can't push out a crash or a failover.
-    this.events.splice(
-      Math.max(
-        0,
-        this.events.findIndex(({ kind }) => kind === 'change'),
-      ),
-      1,
-    )
+    // Changes go first, so that they can't push out a crash or a failover. They keep a quarter of the room.
+    const changes = this.events.filter(({ kind }) => kind === 'change')
+    this.events.splice(changes.length > fixedLimits.historyEvents / 4 ? this.events.indexOf(changes[0]!) : 0, 1)
   }
 
   /** Somebody asked for a change. */

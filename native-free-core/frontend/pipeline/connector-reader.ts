@@ -51,7 +51,7 @@ export class ConnectorReader {
   read(): Promise<readonly ConnectorGroup[]> {
     const { loop, cluster } = this.services.context
     if (loop.nowMs() - this.readMs < freshMs) return Promise.resolve(this.latest)
-    this.reading ??= Promise.all(this.groupsIn(cluster.image()).map((group) => this.readGroup(group))).then((read) => {
+    this.reading ??= this.readGroups(this.groupsIn(cluster.image())).then((read) => {
       this.reading = undefined
       this.readMs = loop.nowMs()
       return (this.latest = read)
@@ -73,8 +73,16 @@ export class ConnectorReader {
       const group = name.slice('_connectors-'.length)
       if (name === configTopicOf(group) && image.topicByName(stateTopicOf(group)) !== undefined) groups.push(group)
     }
-    this.found = { version: image.version, groups: groups.sort().slice(0, fixedLimits.connectorGroups) }
+    this.found = { version: image.version, groups: groups.sort() }
     return this.found.groups
+  }
+
+  private async readGroups(groups: readonly string[]): Promise<ConnectorGroup[]> {
+    const limit = fixedLimits.connectorGroups
+    const read = await Promise.all(groups.slice(0, limit).map((group) => this.readGroup(group)))
+    const leftOut = (group: string): string =>
+      `the broker reads only ${limit} groups of workers; for the others, run streambus connect list --group ${group}`
+    return [...read, ...groups.slice(limit).map((group) => ({ group, connectors: [], error: leftOut(group) }))]
   }
 
   private async readGroup(group: string): Promise<ConnectorGroup> {

@@ -93,7 +93,11 @@ export class PipelineGraph {
     )
     this.groupNodes.set(`${workerGroupOf(group)}.${name}`, id)
     this.workerTopics.add(configTopicOf(group)).add(stateTopicOf(group))
-    this.connect(id, inputs, tables.map(({ topic }) => topic))
+    this.connect(
+      id,
+      inputs,
+      tables.map(({ topic }) => topic),
+    )
     const writes = (topic: string): boolean => topic === deadLetters || prefixes.some((one) => topic.startsWith(one))
     // A worker is whoever writes the statuses.
     for (const one of this.sources.writers) if (one.topic === stateTopicOf(group)) this.claim(one, id, writes)

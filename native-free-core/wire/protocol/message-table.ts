@@ -915,7 +915,7 @@ export const messageRows: Readonly<Record<string, MessageRow>> = {
   },
   ReportFlow: {
     api: 54, kind: 'request', since: 5, operation: 'read', resource: 'group',
-    about: 'Reports the steps, counts and state of one process of a flow. The broker keeps the newest report in memory.',
+    about: 'Reports the steps, counts and state of one process of a flow. The broker keeps the newest in memory.',
     fields: [group, field('json', 'string', 'A document, as the flows of our client send it.')],
     response: [], errors: ['INVALID_REQUEST'],
   },

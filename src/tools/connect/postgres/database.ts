@@ -4,7 +4,7 @@
  */
 import { createHash } from 'node:crypto'
 import type { Client, ClientConfig } from 'pg'
-import type { Task } from '../connector.js'
+import { isTransient, reasonOf, type Task } from '../connector.js'
 
 export type Database = Client
 
@@ -124,7 +124,7 @@ async function withConnection<Result>(
   const destroy = (): void => void database.connection.stream.destroy()
   signal.addEventListener('abort', destroy)
   try {
-    await database.connect()
+    await database.connect().catch(explainUnreachable)
     await database.query(sessionSql)
     await checkPin(database, task)
     return await act(database)
@@ -136,6 +136,12 @@ async function withConnection<Result>(
     // A server that hangs would never close its side.
     setTimeout(destroy, 1000).unref()
   }
+}
+
+/** An error of the server has a severity, and speaks for itself. Those of the network don't name PostgreSQL. */
+function explainUnreachable(error: unknown): never {
+  if (!isTransient(error) || (error instanceof Error && 'severity' in error)) throw error
+  throw new Error(`can't connect to PostgreSQL: ${reasonOf(error)}`)
 }
 
 export async function select<Row extends object>(

@@ -112,6 +112,19 @@ describe('the history', () => {
     expect(clock.history.eventsSince(0)).to.deep.equal([])
   })
 
+  it('keeps a crash among many changes, and some changes among many warnings', () => {
+    const { history, nowMs } = new Clock()
+    const add = (kind: string, count: number, text = kind) => {
+      for (let index = 0; index < count; index++) history.happened({ ...eventAt(nowMs, text), kind })
+    }
+    add('warn', 1, 'crash')
+    add('change', 2 * fixedLimits.historyEvents)
+    expect(history.eventsSince(0)[0]).to.include({ text: 'crash' })
+    add('warn', 2 * fixedLimits.historyEvents)
+    add('change', 1, 'newest')
+    expect(history.eventsSince(0).at(-1)).to.include({ text: 'newest' })
+  })
+
   it('puts what was read back from disk before what has happened since the start', () => {
     const before = new Clock()
     before.pass(5, [['orders', 20, 0]])
