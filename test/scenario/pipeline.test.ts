@@ -31,7 +31,7 @@ describe('the pipeline', () => {
   const create = (name: string, configs = {}) => root.admin().createTopic({ name, partitions: 1, configs })
 
   before(async () => {
-    fixture = await KafkaFixture.start({ ...withRoot, grpcPort: 0 })
+    fixture = await KafkaFixture.start({ ...withRoot, grpcPort: 0, journalMemoryBytes: 128 << 20 })
     fixture.token = rootToken
     root = await named('console')
     http = new HttpClient(fixture.broker.port, rootToken)
@@ -55,7 +55,7 @@ describe('the pipeline', () => {
         http.ok(`POST /v1/topics/${topic}/records`, { value: 'a' }, { 'user-agent': 'curl' }),
       ])
     }
-const refusals = await refusalsIn(root, 'table', 4)
+    const refusals = await refusalsIn(root, 'table', 4)
     expect(refusals.map(({ client }) => client)).to.include.members(['socket', 'grpc', 'curl'])
     for (const refusal of refusals) {
       expect(refusal).to.include({ user: 'root', error: 'INVALID_RECORD', isFinal: true })

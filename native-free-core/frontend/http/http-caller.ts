@@ -24,7 +24,6 @@ export abstract class HttpCaller implements Caller {
   principal = nobody
   usage = beforeAdmission
   readableCodecs = everyCodec
-  clientName = 'HTTP'
   inFlightBytes = 0
   inFlightRequests = 0
   isClosed = false
@@ -41,6 +40,7 @@ export abstract class HttpCaller implements Caller {
   }
 
   abstract readonly remoteAddress: string
+  abstract readonly clientName: string
   /** Stands for the socket that carries the request. */
   protected abstract readonly carrier: object
   abstract hasSpace(): boolean

@@ -98,6 +98,10 @@ export class OpenCall extends HttpCaller implements Call, ExchangeListener {
     return this.exchange.remoteAddress
   }
 
+  get clientName(): string {
+    return this.clientId || 'HTTP'
+  }
+
   /** If the transport can't tell its sockets apart, they all count as one. */
   protected get carrier(): object {
     return this.exchange.connection ?? this.exchange.tunnel ?? this.owner
