@@ -14,7 +14,7 @@ import { listenForKeys } from './frame/keys.js'
 import { later, loadLaterPages } from './frame/later.js'
 import { Palette } from './frame/palette.js'
 import { pages } from './frame/pages.js'
-import { session, startSession, watchRights } from './frame/session.js'
+import { me, session, startSession, watchRights } from './frame/session.js'
 import { Groups } from './groups/groups.js'
 import { Overview } from './overview/overview.js'
 import { showDialog } from './parts/dialog.js'
@@ -48,7 +48,9 @@ const contents: Readonly<Record<string, Content>> = {
 
 function contentOf([first = '', second]: readonly string[]): Content {
   if (first === 'topics' && second !== undefined) return { show: Topic, isFull: true }
-  return pages.value.some(({ path }) => path === first) ? contents[first]! : { show: NoPage }
+  // The navigation leaves out Backups while they are off, but their page says how to turn them on.
+  const isOpen = pages.value.some(({ path }) => path === first) || (first === 'backups' && me.value?.seesBroker)
+  return isOpen ? contents[first]! : { show: NoPage }
 }
 
 function NoPage() {

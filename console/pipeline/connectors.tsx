@@ -162,7 +162,7 @@ export function Connector({ name }: { name: string }): JSX.Element {
       asked.again()
       return error.value === undefined ? 'Requested' : undefined
     }
-    return <Button onClick={click}>{label}</Button>
+    return <Button onClick={click}>{label} connector</Button>
   }
   const facts = connector && (
     <>

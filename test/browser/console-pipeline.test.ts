@@ -108,16 +108,16 @@ describe('the pipeline in the console', () => {
     }
 
     await visit('/pipeline/connectors/hook')
-    await button('Pause').click()
+    await button('Pause connector').click()
     await room.page.getByText('paused', { exact: true }).waitFor()
     await look('a connector')
     endpoint.answer = () => [200]
-    await button('Resume').click()
+    await button('Resume connector').click()
     await until('the record arrives', () => endpoint.accepted.length === 1)
     await room.page.getByText('running', { exact: true }).waitFor()
-    const starts = worker.stderr.split('RUNNING').length
-    await button('Restart').click()
-    await until('it starts again', () => worker.stderr.split('RUNNING').length > starts)
+    const starts = worker.stderr.split('hook: running').length
+    await button('Restart connector').click()
+    await until('it starts again', () => worker.stderr.split('hook: running').length > starts)
 
     const http = new HttpClient(one.broker.port, rootToken)
     const { token } = await addUser(http, 'watcher')
@@ -125,7 +125,7 @@ describe('the pipeline in the console', () => {
     await http.ok('POST /v1/acls', { acls })
     await open('/pipeline/connectors/hook', token)
     await room.see('webhook connector')
-    expect(await button('Pause').count()).to.equal(0)
+    expect(await button('Pause connector').count()).to.equal(0)
     await visit('/topics/in/about')
     await room.see('Other users')
     expect(await button('Add partitions').or(button('Delete records')).count()).to.equal(0)
@@ -208,6 +208,7 @@ describe('the pipeline in the console', () => {
     await look('the plan of a restore')
     await submit()
     await room.see('The restore has begun')
+    await until('the topic is back', () => one.admin.describeTopic('orders').catch(() => false))
     await until('the restore ends', () => one.status().restore === undefined)
     expect(await one.read('orders')).to.eql(numbered(4, 6))
   })

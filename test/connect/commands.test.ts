@@ -44,7 +44,7 @@ describe('the commands that operate connectors', () => {
 
     expect(await cli('pause', 'hook')).to.equal('0 paused connector hook\n')
     await client.producer().send({ topic: 'orders', value: '{}' })
-    expect(await cli('restart', 'hook')).to.match(/^1 [^]*is paused[^]*streambus connect resume hook/)
+    expect(await cli('restart', 'hook')).to.match(/^2 [^]*is paused[^]*streambus connect resume hook/)
     expect(endpoint.requests).to.eql([])
     endpoint.answer = () => [500]
     expect(await cli('resume', 'hook')).to.match(/^0 resumed connector hook/)
@@ -54,7 +54,7 @@ describe('the commands that operate connectors', () => {
     expect(await cli('restart', 'hook')).to.match(/^0 restarted connector hook/)
     await until(async () => endpoint.accepted.length === 1 && (await cli('status', 'hook')).startsWith('0 '))
 
-    expect(await cli('pause', 'hok')).to.match(/^1 [^]*no connector "hok"[^]*connect list/)
+    expect(await cli('pause', 'hok')).to.match(/^2 [^]*no connector "hok"[^]*connect list/)
     expect(await cli('pause', 'hook', '--group', 'other')).to.contain('Leave out --group')
     worker.child.kill('SIGTERM')
     await worker.ended

@@ -116,8 +116,12 @@ describe('the pipeline', () => {
     await until('the flow has a result', () => consumeAll(root, { topic: 'out' }).then(({ length }) => length))
     await root.admin().deleteRecords('sales.country', 0, 1)
     await root.admin().deleteRecords('in', 0, 1)
-    const { events } = await askBroker(root, 'GetHistory', { sinceMs: 0, topics: [] })
-    expect(events.filter(({ text }) => text.startsWith('deleted')).map(({ topic }) => topic)).to.eql(['in'])
+    const trimmed = await until('a deletion is an event', async () => {
+      const { events } = await askBroker(root, 'GetHistory', { sinceMs: 0, topics: [] })
+      const found = events.filter(({ text }) => text.includes('deleted'))
+      return found.length > 0 && found.map(({ topic }) => topic)
+    })
+    expect(trimmed).to.eql(['in'])
 
     await root.producer().send({ topic: 'in', value: 'not JSON' })
     await ended
