@@ -71,8 +71,8 @@ func (l *lease) take() []*pb.Delivery {
 }
 
 func (l *lease) run() {
-	// The lease of a deleted topic has no name, and no records.
-	if l.ctx.Err() == nil && l.grant.Topic != "" {
+	// Older brokers don't set EndsAtOnce, even for the nameless lease of a deleted topic.
+	if l.ctx.Err() == nil && !l.grant.EndsAtOnce && l.grant.Topic != "" {
 		l.partition.assign()
 	}
 	nack := l.process()

@@ -76,7 +76,7 @@ def test_a_deleted_topic_is_revoked(client: Client, topic: str) -> None:
 
 
 LEASE = {"lease": {"id": 1, "topic": "t", "topic_id": "id"}}
-DELIVERY = {"delivery": {"lease": 1}}
+EMPTY_LEASE = {"lease": {**LEASE["lease"], "ends_at_once": True}}
 REVOKE = {"revoke": {"lease": 1}}
 NOTHING: dict[str, Any] = {"assignment": {}}
 
@@ -86,9 +86,10 @@ NOTHING: dict[str, Any] = {"assignment": {}}
     [
         ([LEASE, NOTHING, REVOKE], "assign lost"),
         ([LEASE, {"revoke": {"lease": 1, "keeps_partition": True}}, LEASE], "assign"),
-        ([LEASE, REVOKE, LEASE, REVOKE], "assign revoke"),
+        ([LEASE, REVOKE, EMPTY_LEASE, REVOKE], "assign revoke"),
         ([LEASE, REVOKE, NOTHING, LEASE], "assign revoke assign"),
-        ([LEASE, REVOKE, LEASE, DELIVERY], "assign revoke assign"),
+        ([LEASE, REVOKE, LEASE], "assign revoke assign"),
+        ([EMPTY_LEASE, REVOKE], ""),
         ([LEASE, {"lease": {"id": 1, "topic_id": "id"}}, REVOKE], "assign revoke"),
         ([LEASE, {"lease": {"id": 2, "topic": "t", "topic_id": "recreated"}}, REVOKE], "assign lost assign"),
     ],

@@ -287,6 +287,7 @@ describe('GroupCoordinator', () => {
       expect(() => a.commit(0, 1))
         .to.throw(/taken over .*"pod-1"/)
         .with.property('name', 'FENCED_INSTANCE_ID')
+      expect(() => a.join({ instanceId: 'pod-1' }), 'a join that comes late').to.throw(/taken over/)
       expect(second.commit(0, 1)).to.deep.equal([])
     })
 

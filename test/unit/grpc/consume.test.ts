@@ -116,6 +116,17 @@ describe('a group member over gRPC', () => {
     expect((await leased(second)).records[0]).to.include({ offset: 1, value: 'b' })
   })
 
+  it('marks the lease with which it asks for a partition that has none', async () => {
+    const call = await join({ retry: { attempts: 2, minBackoffMs: 600_000, maxBackoffMs: 600_000 } })
+    const { id, endsAtOnce = false } = await leased(call)
+    expect(endsAtOnce).to.equal(false)
+    call.send({ nack: { lease: id, offset: 0, reason: 'later' } })
+    await until(() => call.send({ heartbeat: {} }).messages.some((one) => Object.keys(one).length === 0))
+    await grpc.ask('DeleteTopic', { name: topic })
+    await until(() => call.send({ heartbeat: {} }).messages.some(({ revoke }) => revoke))
+    expect(await call.take('lease')).to.include({ id: (await call.take('revoke')).lease, endsAtOnce: true })
+  })
+
   it('reports the partitions that the member holds, on each call and after each change', async () => {
     const first = await join()
     const { topicId } = await leased(first)

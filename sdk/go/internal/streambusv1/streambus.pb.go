@@ -4683,7 +4683,9 @@ type ConsumeResponse_Lease struct {
 	Partition uint32                 `protobuf:"varint,4,opt,name=partition,proto3" json:"partition,omitempty"`
 	Offset    int64                  `protobuf:"varint,5,opt,name=offset,proto3" json:"offset,omitempty"`
 	// Of the record at `offset`, from 1.
-	Attempt       uint32 `protobuf:"varint,6,opt,name=attempt,proto3" json:"attempt,omitempty"`
+	Attempt uint32 `protobuf:"varint,6,opt,name=attempt,proto3" json:"attempt,omitempty"`
+	// It brings no records: a Revoke follows, which asks for a partition that has no lease. Older brokers never set it.
+	EndsAtOnce    bool `protobuf:"varint,7,opt,name=ends_at_once,json=endsAtOnce,proto3" json:"ends_at_once,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4758,6 +4760,13 @@ func (x *ConsumeResponse_Lease) GetAttempt() uint32 {
 		return x.Attempt
 	}
 	return 0
+}
+
+func (x *ConsumeResponse_Lease) GetEndsAtOnce() bool {
+	if x != nil {
+		return x.EndsAtOnce
+	}
+	return false
 }
 
 // Another member is waiting for the partition.
@@ -5339,7 +5348,7 @@ const file_streambus_v1_streambus_proto_rawDesc = "" +
 	"\x05lease\x18\x02 \x01(\x04R\x05lease\x12\x1f\n" +
 	"\vnext_offset\x18\x03 \x01(\x03R\n" +
 	"nextOffsetB\x06\n" +
-	"\x04kind\"\xe5\a\n" +
+	"\x04kind\"\x87\b\n" +
 	"\x0fConsumeResponse\x12>\n" +
 	"\x06joined\x18\x01 \x01(\v2$.streambus.v1.ConsumeResponse.JoinedH\x00R\x06joined\x12;\n" +
 	"\x05lease\x18\x02 \x01(\v2#.streambus.v1.ConsumeResponse.LeaseH\x00R\x05lease\x124\n" +
@@ -5352,14 +5361,16 @@ const file_streambus_v1_streambus_proto_rawDesc = "" +
 	"assignment\x1aH\n" +
 	"\x06Joined\x12!\n" +
 	"\fheartbeat_ms\x18\x01 \x01(\rR\vheartbeatMs\x12\x1b\n" +
-	"\tmember_id\x18\x02 \x01(\tR\bmemberId\x1a\x98\x01\n" +
+	"\tmember_id\x18\x02 \x01(\tR\bmemberId\x1a\xba\x01\n" +
 	"\x05Lease\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x14\n" +
 	"\x05topic\x18\x02 \x01(\tR\x05topic\x12\x19\n" +
 	"\btopic_id\x18\x03 \x01(\tR\atopicId\x12\x1c\n" +
 	"\tpartition\x18\x04 \x01(\rR\tpartition\x12\x16\n" +
 	"\x06offset\x18\x05 \x01(\x03R\x06offset\x12\x18\n" +
-	"\aattempt\x18\x06 \x01(\rR\aattempt\x1aG\n" +
+	"\aattempt\x18\x06 \x01(\rR\aattempt\x12 \n" +
+	"\fends_at_once\x18\a \x01(\bR\n" +
+	"endsAtOnce\x1aG\n" +
 	"\x06Revoke\x12\x14\n" +
 	"\x05lease\x18\x01 \x01(\x04R\x05lease\x12'\n" +
 	"\x0fkeeps_partition\x18\x02 \x01(\bR\x0ekeepsPartition\x1a\xa6\x01\n" +

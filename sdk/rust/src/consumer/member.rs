@@ -173,8 +173,10 @@ impl Member {
     }
 
     fn add(&mut self, granted: consume_response::Lease) {
+        // Older brokers don't set `ends_at_once`, even for the nameless lease of a deleted topic.
+        let brings_records = !granted.ends_at_once && !granted.topic.is_empty();
         let (id, lease) = (granted.id, Lease::new(granted));
-        if let Some(rebalances) = self.rebalances.as_mut().filter(|_| !self.stopping) {
+        if let Some(rebalances) = self.rebalances.as_mut().filter(|_| brings_records && !self.stopping) {
             rebalances.assign(&lease.partition, &lease.topic);
         }
         self.finished.insert(lease.partition.clone(), lease.next_offset);

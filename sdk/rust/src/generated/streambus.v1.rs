@@ -341,6 +341,8 @@ pub mod consume_response {
         pub offset: i64,
         #[prost(uint32, tag = "6")]
         pub attempt: u32,
+        #[prost(bool, tag = "7")]
+        pub ends_at_once: bool,
     }
     #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
     pub struct Revoke {

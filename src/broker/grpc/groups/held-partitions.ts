@@ -325,6 +325,7 @@ export class HeldPartitions {
       partition,
       offset: Math.max(position, 0),
       attempt,
+      endsAtOnce: held.isRevoked,
       singlyUntil: singlyUntilOf(held),
       ahead: held.ahead,
     }

@@ -28,6 +28,8 @@ export interface Lease extends GroupPartition {
   readonly id: number
   readonly offset: number
   readonly attempt: number
+  /** It only precedes a revoke. */
+  readonly endsAtOnce: boolean
   /** Records below it are suspected of a crash. Each is delivered only when the one before is acknowledged. */
   readonly singlyUntil: number
   /** Later offsets that an earlier member has already finished. */

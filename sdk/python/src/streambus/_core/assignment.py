@@ -45,16 +45,9 @@ class Assignment:
         self.due: dict[TopicPartition, deque[Hook]] = {}
         self._hooks = hooks
         self._topic_ids: dict[TopicPartition, str] = {}
-        # These are revoked, but the broker still counts them as ours, and may ask for them again with a new lease.
-        self._leaving: dict[TopicPartition, str] = {}
-
-    def add_unless_leaving(self, partition: TopicPartition, topic_id: str) -> None:
-        if self._leaving.get(partition) != topic_id:
-            self.add(partition, topic_id)
 
     def add(self, partition: TopicPartition, topic_id: str) -> None:
         if self._topic_ids.get(partition) != topic_id:
-            self._leaving.pop(partition, None)
             # The topic may have been recreated.
             self.lose(partition)
             self._topic_ids[partition] = topic_id
@@ -65,7 +58,7 @@ class Assignment:
 
     def revoke(self, partition: TopicPartition, topic_id: str) -> None:
         if self._topic_ids.get(partition) == topic_id:
-            self._leaving[partition] = self._topic_ids.pop(partition)
+            del self._topic_ids[partition]
             self._schedule(partition, self._hooks.on_revoke)
 
     def lose(self, partition: TopicPartition) -> None:
@@ -77,14 +70,12 @@ class Assignment:
             self.revoke(partition, topic_id)
 
     def lose_all(self) -> None:
-        self._leaving.clear()
         for partition in list(self._topic_ids):
             self.lose(partition)
 
     def keep_only(self, assignment: pb.ConsumeResponse.Assignment) -> set[TopicPartition]:
         """Return the partitions that are lost."""
         kept = {(one.topic_id, one.partition) for one in assignment.partitions}
-        self._leaving = {one: topic_id for one, topic_id in self._leaving.items() if (topic_id, one.partition) in kept}
         lost = {one for one, topic_id in self._topic_ids.items() if (topic_id, one.partition) not in kept}
         for partition in sorted(lost):
             self.lose(partition)

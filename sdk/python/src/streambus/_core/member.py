@@ -278,8 +278,6 @@ class Member:
             case "assignment":
                 self._forget(self._assignment.keep_only(response.assignment))
             case "delivery" if lease := self._leases.get(response.delivery.lease):
-                if not (self.is_stopping or lease.is_revoked):
-                    self._assignment.add(lease.partition, lease.grant.topic_id)
                 lease.add(response.delivery)
                 self._queue[lease] = None
             case "revoke" if lease := self._leases.get(response.revoke.lease):
@@ -296,8 +294,8 @@ class Member:
         if not grant.topic:
             # The topic was deleted, and this lease only precedes a Revoke.
             grant.topic = self._assignment.name_of(grant.topic_id)
-        elif not self.is_stopping:
-            self._assignment.add_unless_leaving(TopicPartition(grant.topic, grant.partition), grant.topic_id)
+        elif not (self.is_stopping or grant.ends_at_once):
+            self._assignment.add(TopicPartition(grant.topic, grant.partition), grant.topic_id)
         self._leases[grant.id] = Lease(grant, call)
 
     async def _send_heartbeats(self, call: Duplex[pb.ConsumeResponse], interval_seconds: float) -> None:

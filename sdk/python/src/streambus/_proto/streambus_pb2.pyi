@@ -336,20 +336,22 @@ class ConsumeResponse(_message.Message):
         member_id: str
         def __init__(self, heartbeat_ms: _Optional[int] = ..., member_id: _Optional[str] = ...) -> None: ...
     class Lease(_message.Message):
-        __slots__ = ("id", "topic", "topic_id", "partition", "offset", "attempt")
+        __slots__ = ("id", "topic", "topic_id", "partition", "offset", "attempt", "ends_at_once")
         ID_FIELD_NUMBER: _ClassVar[int]
         TOPIC_FIELD_NUMBER: _ClassVar[int]
         TOPIC_ID_FIELD_NUMBER: _ClassVar[int]
         PARTITION_FIELD_NUMBER: _ClassVar[int]
         OFFSET_FIELD_NUMBER: _ClassVar[int]
         ATTEMPT_FIELD_NUMBER: _ClassVar[int]
+        ENDS_AT_ONCE_FIELD_NUMBER: _ClassVar[int]
         id: int
         topic: str
         topic_id: str
         partition: int
         offset: int
         attempt: int
-        def __init__(self, id: _Optional[int] = ..., topic: _Optional[str] = ..., topic_id: _Optional[str] = ..., partition: _Optional[int] = ..., offset: _Optional[int] = ..., attempt: _Optional[int] = ...) -> None: ...
+        ends_at_once: bool
+        def __init__(self, id: _Optional[int] = ..., topic: _Optional[str] = ..., topic_id: _Optional[str] = ..., partition: _Optional[int] = ..., offset: _Optional[int] = ..., attempt: _Optional[int] = ..., ends_at_once: bool = ...) -> None: ...
     class Revoke(_message.Message):
         __slots__ = ("lease", "keeps_partition")
         LEASE_FIELD_NUMBER: _ClassVar[int]

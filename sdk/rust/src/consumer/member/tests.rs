@@ -12,7 +12,7 @@ fn rejoin(member: &mut Member, id: &str) {
 
 /// Grants a lease, and delivers its offsets 0 to 2.
 fn grant(member: &mut Member, lease: u64, partition: u32) {
-    member.receive(Response::Lease(response::Lease { id: lease, partition, ..Default::default() }));
+    member.receive(Response::Lease(response::Lease { id: lease, topic: "t".into(), partition, ..Default::default() }));
     let records = (0..3).map(|offset| Record { offset, ..Record::default() }).collect();
     member.receive(Response::Delivery(Delivery { lease, partition, records, next_offset: 3, end_offset: 3 }));
 }
@@ -100,6 +100,14 @@ fn a_partition_is_released_after_its_handler_and_then_its_hook() {
     assert_eq!(member.call.leases.len(), 1);
     member.finish_hook(&partition);
     assert_eq!(member.call.leases.len(), 0);
+}
+
+#[test]
+fn a_lease_that_ends_at_once_calls_no_hook() {
+    let mut member = member_with_partition();
+    let lease = response::Lease { id: 2, topic: "t".into(), partition: 1, ends_at_once: true, ..Default::default() };
+    member.receive(Response::Lease(lease));
+    assert_eq!(hooks(&mut member), [""; 0]);
 }
 
 #[test]

@@ -33,8 +33,9 @@ final class Hooks {
   }
 
   void leased(Lease lease) {
-    // The last lease of a deleted topic has no name, and only serves to be revoked.
+    // Older brokers don't set ends_at_once, even for the nameless lease of a deleted topic.
     if (listener != null
+        && !lease.grant.getEndsAtOnce()
         && !lease.grant.getTopic().isEmpty()
         && (!assigned.containsKey(lease.partition) || lost.contains(lease.partition))) {
       unannounced.add(lease);
