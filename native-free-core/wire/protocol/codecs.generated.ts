@@ -2873,7 +2873,7 @@ export function readDescribePipelineResponse(reader: ByteReader): DescribePipeli
   }
 }
 
-/** Reports the steps, counts and state of one process of a flow. The broker keeps the newest report in memory. */
+/** Reports the steps, counts and state of one process of a flow. The broker keeps the newest in memory. */
 export interface ReportFlowRequest {
   /** The group's name. */
   readonly group: string
