@@ -3,10 +3,11 @@
  * Runs on: browsers. Touches: the broker, over HTTP.
  */
 import { signal } from '@preact/signals'
-import type { ComponentType, JSX } from 'preact'
-import { Blank, Notice } from '../parts/notice.js'
+import type { ComponentType } from 'preact'
+import type * as laterPages from '../later-pages.js'
+import { Blank, NotLoaded } from '../parts/notice.js'
 
-type LaterPages = typeof import('../later-pages.js')
+type LaterPages = typeof laterPages
 
 const pages = signal<LaterPages | 'failed' | undefined>(undefined)
 let loading: Promise<unknown> | undefined
@@ -15,17 +16,6 @@ export function loadLaterPages(): void {
   loading ??= import('../later-pages.js').then(
     (loaded) => (pages.value = loaded),
     () => (pages.value = 'failed'),
-  )
-}
-
-/** Browsers remember a script that failed to load, so only a reload helps. */
-export function NotLoaded(): JSX.Element {
-  return (
-    <Notice title="This part of the console could not be loaded" text="The broker was away, or has been upgraded.">
-      <button type="button" class="button main" onClick={() => location.reload()}>
-        Load the page again
-      </button>
-    </Notice>
   )
 }
 

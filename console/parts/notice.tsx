@@ -4,7 +4,7 @@
  * Runs on: browsers. Touches: nothing.
  */
 import { type ReadonlySignal, useSignal } from '@preact/signals'
-import type { ComponentChildren } from 'preact'
+import type { ComponentChildren, JSX } from 'preact'
 import { useEffect, useRef } from 'preact/hooks'
 import { errorTable } from '#core/base/errors/error-table.js'
 import { StreamBusError } from '#src/client/browser.js'
@@ -177,4 +177,15 @@ export function Answered<Value>({ of: { answer, again }, what, rows, children }:
   }
   if (error !== undefined) return <ErrorNotice what={what} error={error} retryAtMs={retryAtMs} again={again} />
   return <Blank {...(rows === undefined ? {} : { rows })} />
+}
+
+/** Browsers remember a script that failed to load, so only a reload helps. */
+export function NotLoaded(): JSX.Element {
+  return (
+    <Notice title="This part of the console could not be loaded" text="The broker was away, or has been upgraded.">
+      <button type="button" class="button main" onClick={() => location.reload()}>
+        Load the page again
+      </button>
+    </Notice>
+  )
 }

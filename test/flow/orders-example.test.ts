@@ -54,4 +54,18 @@ describe('the example with orders (long)', () => {
     expect(readdirSync(folder)).to.eql([])
     await page.getByText('The broker is gone').waitFor()
   })
+
+  it('causes its five faults, and the first page of the console explains each', async () => {
+    const args = ['examples/orders/start.mjs', '--break', 'postgres,webhook,schema,flow,backups']
+    const example = start(process.execPath, args, { detached: true, env: { ...process.env, TMPDIR: folder } })
+    const said = new Said(example)
+    await until(() => said.text.includes('on purpose: backups') || !isRunning(example), 120_000)
+    const page = await browser.newPage()
+    await page.goto(/The console +(\S+)/.exec(said.text)![1]!)
+    const causes = [/can't connect to PostgreSQL/i, /answered 500/, /cents/, /has failed.*JSON/, /Backups are failing/]
+    for (const cause of causes) await page.getByText(cause).first().waitFor({ timeout: 120_000 })
+    process.kill(-example.pid!, 'SIGINT')
+    expect(await once(example, 'close'), said.text).to.eql([0, null])
+    expect(readdirSync(folder)).to.eql([])
+  })
 })

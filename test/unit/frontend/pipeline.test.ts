@@ -114,11 +114,8 @@ describe('the map of a pipeline', () => {
   const writes = (topic: string, client: string, more = {}) => {
     return { topic, user: 'ann', client, perS: 1, refused: 0, error: '', message: '', refusedAgeMs: -1, ...more }
   }
-  const graphOf = (sources: object) =>
-    new PipelineGraph({
-      ...{ writers: [], readings: new Map(), connectors: [], flows: [], flowClients: new Map(), shows: () => true },
-      ...sources,
-    })
+  const empty = { writers: [], readings: new Map(), connectors: [], flows: [], flowClients: new Map() }
+  const graphOf = (sources: object) => new PipelineGraph({ ...empty, shows: () => true, ...sources })
   const reach = { depth: 5, neighbours: 10, nodes: fixedLimits.mapNodes }
 
   it('stays small among 5,000 topics, and opens at the edge that is stuck', () => {
@@ -127,7 +124,9 @@ describe('the map of a pipeline', () => {
     const readings = new Map(
       Array.from({ length: 10 }, (_, group) => [`g${group}`, new Map([['all', { perS: 1, lagMs: 0, stall: '' }]])]),
     )
-    const outputs = [...readings.keys()].flatMap((group) => [...'abcdefghij'].map((end) => writes(group + end, group)))
+    const outputs = [...readings.keys()].flatMap((group) =>
+      'abcdefghij'.split('').map((end) => writes(group + end, group)),
+    )
     const graph = graphOf({ writers: [...writers.flat(), ...outputs, stuck], readings })
     expect(defaultCentre(graph.edges)).to.equal('topic:all')
     const { nodes, edges } = neighbourhoodOf(graph, 'topic:all', reach)
