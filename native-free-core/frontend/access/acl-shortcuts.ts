@@ -39,8 +39,11 @@ export function principalOf(text: string): string {
 }
 
 /** Refuses a rule that looks right but would match nothing, which is dangerous in a denial. */
-export function checkEffect({ operation, resource, pattern, name }: AclRow): void {
+export function checkEffect({ principal, operation, resource, pattern, name }: AclRow): void {
   const shown = JSON.stringify(name)
+  if (/^\w+:\s|\s$/.test(principal)) {
+    throw usage(`the name in ${JSON.stringify(principal)} begins or ends with a space`, 'Remove the space.')
+  }
   if (!operationsOn[resource].includes(operation)) {
     throw usage(`a ${resource} has no operation ${operation}`, `Use ${operationsOn[resource].join(', ')}.`)
   }

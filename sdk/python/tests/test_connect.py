@@ -45,6 +45,11 @@ def test_refuses_a_bad_address(address: str) -> None:
         parse_addresses(address)
 
 
+def test_refuses_the_configuration_of_a_kafka_client() -> None:
+    with pytest.raises(InvalidArgumentError, match="the addresses are a dict"):
+        parse_addresses({"bootstrap.servers": "localhost:10400"})
+
+
 def test_skips_a_dead_address_and_names_it_if_none_is_left(server: str, proxy: Proxy, topic: str) -> None:
     proxy.close()
     with streambus.connect([proxy.address, server]) as client:

@@ -19,7 +19,7 @@ def test_the_fastapi_example_answers_503_in_an_outage(client: Client, proxy: Pro
     example: dict[str, Any] = {}
     exec(snippet("FastAPI").replace("localhost:10400", proxy.address).replace('"orders"', repr(topic)), example)
     with TestClient(example["app"]) as web:
-        example["SEND_SECONDS"] = 30
+        example["SEND_SECONDS"] = 20
         assert web.post("/orders", json={"id": "a-1", "cents": 1250}).json() == {"partition": 0, "offset": 0}
         example["SEND_SECONDS"] = 0.01
         proxy.loses_answers = True

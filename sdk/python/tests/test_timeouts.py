@@ -101,6 +101,19 @@ def test_a_timeout_aborts_its_transaction(client: Client, proxy: Proxy, topic: s
     assert texts(client, topic, 1) == ["later"]
 
 
+def test_warns_while_closing_waits(proxy: Proxy, topic: str, caplog: pytest.LogCaptureFixture) -> None:
+    client = streambus.connect(proxy.address)
+    client.send(topic, "a")
+    proxy.loses_answers = True
+    receipt = client.write(topic, "b")
+    with ThreadPoolExecutor() as pool:
+        closing = pool.submit(client.close)
+        until(lambda: "Closing waits" in caplog.text)
+        proxy.cut()
+        closing.result()
+    assert receipt.result() == (0, 1)
+
+
 def test_warns_once_for_each_outage(proxy: Proxy, topic: str, caplog: pytest.LogCaptureFixture) -> None:
     with streambus.connect(proxy.address) as far, ThreadPoolExecutor(2) as pool:
         for outages in (1, 2):

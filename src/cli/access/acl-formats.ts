@@ -28,7 +28,10 @@ export async function aclEntriesOf(text: string): Promise<AclEntry[]> {
   if (foreign !== undefined) return [{ line: foreign.line, problem: 'delete this line; only # begins a comment' }]
   if (lines.some((line) => /^(Current )?ACLs for /.test(line.text))) return kafkaEntries(lines)
   if (/^([[{]|-(\s|--|$)|"?\w+"?:(\s|$))/.test(lines[0]!.text)) return documentEntries(text)
-  const start = lines.findIndex((line) => /principal/i.test(line.text) && /operation/i.test(line.text))
+  const lineWith = (...words: RegExp[]): number => lines.findIndex((line) => words.every((one) => one.test(line.text)))
+  const exact = lineWith(/principal/i, /operation/i)
+  // A header with a misspelt column gets an error that names the column.
+  const start = exact >= 0 ? exact : lineWith(/principal|operation/i, /resource/i, /[,;\t]/)
   const header = lines[start]
   if (header === undefined) return [{ line: lines[0]!.line, problem: `expected ${formats}` }]
   // A title may precede the header. So may ACLs, after a spreadsheet has sorted its rows.

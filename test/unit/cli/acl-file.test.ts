@@ -103,6 +103,12 @@ User:ops             *     CLUSTER           kafka-cluster  LITERAL             
     for (const [text, message] of refusals) expect(await refusalOf(text), text).to.contain(message)
   })
 
+  it('is refused with a space before a name, or with the column that is misspelt', async () => {
+    const header = 'principal,operation,resource,name\n'
+    expect(await refusalOf(`${header}User: bob,read,topic,a`)).to.contain('"User: bob" begins or ends with a space')
+    expect(await refusalOf(header.replace('principal', 'principle'))).to.contain('"principle" is not a field')
+  })
+
   it('has up to 20 problems listed', async () => {
     const lines = (await refusalOf(csv + 'a,b\n'.repeat(23))).split('\n')
     expect(lines.slice(19)).to.deep.equal(['acls:24: the header has 7 columns, but this row has 2', 'and 3 more'])

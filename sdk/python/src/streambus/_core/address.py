@@ -1,7 +1,7 @@
 """Reads the addresses of brokers."""
 
 import re
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, field
 from ipaddress import ip_address
@@ -32,6 +32,8 @@ class Address:
 
 
 def parse_addresses(servers: str | Iterable[str]) -> list[Address]:
+    if isinstance(servers, Mapping):
+        raise usage("the addresses are a dict", 'Pass "HOST:PORT" or a list of those, and the options as keywords.')
     text = servers if isinstance(servers, str) else ",".join(servers)
     return [_parse(part.strip()) for part in text.strip().strip(",").split(",")]
 

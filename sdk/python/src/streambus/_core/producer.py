@@ -23,6 +23,7 @@ from .topic_writer import TopicWriter
 
 MAX_RECORD_BYTES = 16 << 20
 MAX_UNANSWERED_BYTES = 32 << 20
+SLOW_CLOSE_SECONDS = 2
 
 
 class Producer:
@@ -142,10 +143,13 @@ class Producer:
 
     async def close(self) -> None:
         writers = self._stop_adding()
+        text = "Closing waits for records that may still be stored, for up to `send_timeout`"
+        warning = asyncio.get_running_loop().call_later(SLOW_CLOSE_SECONDS, log.warning, text)
         try:
             await self.flush()
             await asyncio.gather(*(writer.end() for writer in writers))
         finally:
+            warning.cancel()
             self.abandon(closed())
 
     def abandon(self, error: StreamBusError) -> None:
