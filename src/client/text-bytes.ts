@@ -77,7 +77,7 @@ export function bytesOrNull(value: BytesLike | null | undefined, what = 'value')
 }
 
 export function headersToBytes(headers: Headers | undefined): readonly HeaderBytes[] {
-  if (headers === undefined) return noHeaders
+  if (headers === undefined || headers === null) return noHeaders
   return headerPairs(headers).map(([name, value]) => ({
     key: textToBytes(name),
     value: bytesOrNull(value, `header ${name}`),
@@ -86,7 +86,7 @@ export function headersToBytes(headers: Headers | undefined): readonly HeaderByt
 
 /** Returns the headers in order, with one pair for each value. */
 export function headerPairs(headers: Headers | undefined): HeaderPair[] {
-  if (headers === undefined) return []
+  if (headers === undefined || headers === null) return []
   // A Map has no entries that Object.entries would find.
   if (typeof headers === 'object' && Symbol.iterator in headers) return Array.from(headers, pairOf)
   return Object.entries(headers).flatMap(([name, value]) =>

@@ -30,6 +30,7 @@ describe('encoding a record', () => {
   it('makes no new list for empty headers', () => {
     const encoder = new RecordEncoder()
     expect(encoder.headers({})).to.equal(encoder.headers([]))
+    expect(encoder.headers(null)).to.deep.equal([])
   })
 
   it('keeps the headers of any iterable', () => {
