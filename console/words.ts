@@ -118,6 +118,8 @@ export function numberWord(count: number): string {
   return words[count] ?? exactText(count)
 }
 
+/** A name at the start, such as `orders-0:` or `archiveUrl`, stays as it is. */
 export function capital(text: string): string {
+  if (/^\S*([\dA-Z]|[._]\w)/.test(text)) return text
   return text.charAt(0).toUpperCase() + text.slice(1)
 }

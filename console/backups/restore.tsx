@@ -60,7 +60,7 @@ function Begun({ shown, started }: { shown: RestorePlan; started: RestorePlan })
       <div class="dialog">
         <h2>The restore has begun</h2>
         <p onClick={closeDialog}>
-          This page shows its progress while it runs. It restores{' '}
+          The row “Restoring” on this page shows its progress, and disappears when it is done. It restores{' '}
           <TopicLinks names={started.topics.map(({ as }) => as)} />.
         </p>
         {laterWarnings(shown, started).map((note) => (

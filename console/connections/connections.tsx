@@ -70,7 +70,9 @@ function cellsOf(found: FoundConnection, isChosen: boolean): ComponentChildren[]
     one.behindMs >= minBehindMs ? spanText(one.behindMs) : none,
     one.why === '' ? (
       // Whether a Kafka client keeps up is known only for its group.
-      <span class="faint">{protocol === 'WebSocket' ? one.state : visibleInLine(request)}</span>
+      <span class="faint">
+        {protocol !== 'WebSocket' ? visibleInLine(request) : one.subscriptions > 0 ? one.state : 'reads nothing'}
+      </span>
     ) : (
       <>
         <b class="warn">{one.state}</b> {one.why}

@@ -22,10 +22,11 @@ import {
   stoppedPartitions,
 } from '../store/broker.js'
 import { timeHere } from '../store/live.js'
+import { usePipeline } from '../store/pipeline.js'
 import { countOf, exactText, none, spanText, timeText } from '../words.js'
 import { DeleteGroup } from './delete-group.js'
+import { LagOrRole, RoleLink, roleOf } from './group-role.js'
 import { LagCharts } from './lag-charts.js'
-import { Lag } from './lag-text.js'
 import { DeadLetterPanel, maxTopics } from './dead-letters.js'
 import { Offsets } from './offsets.js'
 import { unreachableIn } from './partial-lag.js'
@@ -131,7 +132,9 @@ function Members({ state: { description, partitions } }: { state: GroupState }) 
   )
 }
 
-function Nobody({ name, state: { description, partitions } }: { name: string; state: GroupState }) {
+/** `consume` would take records away from a connector or a flow that owns the group. */
+function Nobody({ name, state, isOwned }: { name: string; state: GroupState; isOwned: boolean }) {
+  const { description, partitions } = state
   const { emptySinceMs } = description
   // Skip empty topics, because only its records show whether a topic holds dead letters.
   const filled = partitions.filter(({ logStartOffset, endOffset }) => logStartOffset < endOffset)
@@ -153,7 +156,7 @@ function Nobody({ name, state: { description, partitions } }: { name: string; st
           the dead letters that were sent back and skips the others.
         </p>
       )}
-      {others.length > 0 && aliasOf(name) === name && (
+      {others.length > 0 && !isOwned && aliasOf(name) === name && (
         <Command text={commandLine(`consume ${others.join(' ')} --group ${quoted(name)}`)} />
       )}
     </Notice>
@@ -187,6 +190,8 @@ export function Group({ name }: { name: string }) {
     name,
     refreshMs,
   )
+  const pipeline = usePipeline('summary').answer.value
+  const role = roleOf(name, pipeline.value)
   const { value, error } = asked.answer.value
   if (error?.name === 'GROUP_ID_NOT_FOUND') {
     return (
@@ -212,6 +217,7 @@ export function Group({ name }: { name: string }) {
           reads <TopicLinks topics={topics} />
         </span>
       )}
+      {role && !role.replacesLag && <RoleLink role={role} />}
       <Fact value={memberCount}>{memberCount === 1 ? 'member' : 'members'}</Fact>
       <Fact value={exactText(value.partitions.length)}>
         {value.partitions.length === 1 ? 'partition' : 'partitions'}
@@ -237,7 +243,7 @@ export function Group({ name }: { name: string }) {
         {(state) => (
           <>
             <p class="sentence">
-              <Lag track={track} memberCount={memberCount} unreachable={unreachable} />
+              <LagOrRole role={role} track={track} memberCount={memberCount} unreachable={unreachable} />
             </p>
             <p class="why">{whyOf(state)}</p>
             <Stopped group={name} stopped={state.stopped} partitions={state.partitions} />
@@ -248,7 +254,11 @@ export function Group({ name }: { name: string }) {
               last={unreachable === 0 && error === undefined ? track.last : undefined}
             />
             <DeadLetterPanel group={name} topics={topics} />
-            {memberCount > 0 ? <Members state={state} /> : <Nobody name={name} state={state} />}
+            {memberCount > 0 ? (
+              <Members state={state} />
+            ) : (
+              <Nobody name={name} state={state} isOwned={role !== undefined} />
+            )}
             <Offsets partitions={state.partitions} memberNames={memberNames} />
           </>
         )}

@@ -11,15 +11,19 @@ import { Answered, Notice, Title } from '../parts/notice.js'
 import { Table } from '../parts/table.js'
 import { useAnswer } from '../store/answer.js'
 import { groupNames } from '../store/broker.js'
+import { usePipeline } from '../store/pipeline.js'
 import { countOf, exactText, none, timeText } from '../words.js'
 import { Group, TopicLinks } from './group.js'
-import { Lag } from './lag-text.js'
+import { type GroupRole, LagOrRole, roleOf } from './group-role.js'
 import { type GroupRow, fetchGroupRows } from './watch.js'
 
 const refreshMs = 2000
 const oldMs = 30_000
 
-function rowOf({ group, memberCount, track, stopped, unreachable, topics = [] }: GroupRow) {
+function rowOf(
+  { group, memberCount, track, stopped, unreachable, topics = [] }: GroupRow,
+  role: GroupRole | undefined,
+) {
   const records = unreachable > 0 ? undefined : track.last?.behindRecords
   // Groups far down the list rely on the broker's own sample, which fails while a partition is down.
   const seenMs = track.last?.timeMs ?? nowMs.value
@@ -30,7 +34,7 @@ function rowOf({ group, memberCount, track, stopped, unreachable, topics = [] }:
     </a>,
     <span key="">
       {stopped.length > 0 && <span class="lag bad">{countOf(stopped.length, 'partition')} stopped, </span>}
-      <Lag track={track} memberCount={memberCount} unreachable={unreachable} />
+      <LagOrRole role={role} track={track} memberCount={memberCount} unreachable={unreachable} />
       {isOld && <span class="warn">, as of {timeText(seenMs)}</span>}
       {records !== undefined && records > 0 && <small>{countOf(records, 'record')}</small>}
     </span>,
@@ -44,6 +48,7 @@ function AllGroups() {
   const text = address.value.query.get('q') ?? ''
   const asked = useAnswer((client, signal) => fetchGroupRows(client, text.trim(), signal), text, refreshMs, true)
   const found = asked.answer.value.value
+  const pipeline = usePipeline('summary').answer.value.value
   const count =
     found === undefined || found.rows.length === 0
       ? ''
@@ -75,7 +80,7 @@ function AllGroups() {
                 ['Members', 'num low'],
                 ['Topics', 'low'],
               ]}
-              rows={rows.map(rowOf)}
+              rows={rows.map((row) => rowOf(row, roleOf(row.group, pipeline)))}
             />
           ) : text.trim() === '' ? (
             <Notice

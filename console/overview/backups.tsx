@@ -4,7 +4,7 @@
  */
 import type { ComponentChildren } from 'preact'
 import type { ArchiveStatus } from '#core/archive/archive-api.js'
-import { archiveAgeMs } from '#core/archive/archive-summary.js'
+import { archiveAgeMs, isBacklogKnown } from '#core/archive/archive-summary.js'
 import { Meter } from '../parts/table.js'
 import { capital, countOf, dayText, exactText, none, percentText, sizeText, spanText, timeText } from '../words.js'
 
@@ -56,7 +56,7 @@ export function Backups({ archive, heading }: { archive: ArchiveStatus; heading:
         </dd>
         <dt>Backlog</dt>
         <dd>
-          {sizeText(archive.backlogBytes)}
+          {isBacklogKnown(archive) ? sizeText(archive.backlogBytes) : 'Not known while backups fail'}
           {partitions.behind > 0 && `, ${countOf(partitions.behind, 'partition')} behind`}
           {partitions.diverged > 0 && <span class="bad">, {countOf(partitions.diverged, 'partition')} diverged</span>}
         </dd>

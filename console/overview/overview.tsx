@@ -45,9 +45,13 @@ function Concerns({ concerns }: { concerns: readonly Concern[] }) {
   )
 }
 
-function Facts() {
+function Facts({ refusals }: Pick<PipelineSummary, 'refusals'>) {
   const samples = figures.between(nowMs.value - hourMs, nowMs.value)
-  const refused = samples.reduce((sum, sample) => sum + Math.max(0, sample.refused), 0)
+  // The samples may be 20 seconds older than the rows below.
+  const refused = Math.max(
+    samples.reduce((sum, sample) => sum + Math.max(0, sample.refused), 0),
+    refusals.reduce((sum, { count }) => sum + count, 0),
+  )
   const fullInMs = diskFullInMs(samples)
   const freeBytes = samples.at(-1)?.diskFreeBytes ?? -1
   const storedBytes = brokerFigures.value?.brokers.reduce((sum, broker) => sum + Math.max(0, broker.storedBytes), 0)
@@ -95,7 +99,7 @@ function VerdictOfHour({ found, own, pipeline }: VerdictProps) {
           <i class={tone}>{sentence}</i> <i class={tone === 'warn' || tone === 'bad' ? '' : 'warn'}>{call}</i>
         </h1>
       )}
-      {isWholeBroker.value && <Facts />}
+      {isWholeBroker.value && <Facts refusals={summary?.refusals ?? []} />}
       <Concerns concerns={concerns} />
     </div>
   )

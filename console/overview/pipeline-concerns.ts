@@ -3,6 +3,7 @@
  * Runs on: browsers. Touches: nothing.
  */
 import { visibleInLine } from '#core/base/text/safe-text.js'
+import { workerGroupOf } from '#core/frontend/pipeline/connector-summary.js'
 import type { PipelineSummary } from '#core/wire/protocol/pipeline-documents.js'
 import { connectorHref, flowHref } from '../store/pipeline.js'
 import { capital, countOf, numberWord, roughSpanText } from '../words.js'
@@ -21,15 +22,21 @@ function concernOf(name: string, href: string, fact: string, reason: string): Co
 }
 
 export function pipelineFindingsOf({ connectors, flows, refusals, connectorError }: PipelineSummary): PipelineFindings {
-  const failing = [
+  const parts = [
     ...connectors.map((one) => ({ ...one, kind: 'connector', href: connectorHref(one) })),
     ...flows.map((one) => ({ ...one, kind: 'flow', href: flowHref(one.name) })),
-  ].filter(({ problem }) => problem !== '')
+  ]
+  const failing = parts.filter(({ problem }) => problem !== '')
+  const paused = connectors.filter(({ problem, target }) => problem === '' && target === 'PAUSED')
   const refused = refusals.filter(({ isFinal }) => isFinal)
   const concerns = [
     ...failing
       .slice(0, 2 * maxOfEachKind)
       .map((one) => concernOf(one.name, one.href, `The ${one.kind} ${one.problem}`, one.reason)),
+    ...paused.slice(0, maxOfEachKind).map((one) => {
+      const cost = one.inputs.length > 0 ? 'Its records wait' : 'PostgreSQL keeps its log'
+      return concernOf(one.name, connectorHref(one), 'The connector is paused', `${cost} until you resume it`)
+    }),
     ...refused.slice(0, maxOfEachKind).map(({ topic, user, client, count, error, message, ageMs }) => {
       const who = visibleInLine(user === '' ? 'another user' : client === '' ? user : `${user} (${client})`)
       const fact = `${countOf(count, 'write')} of ${who} refused, the last ${roughSpanText(ageMs)} ago`
@@ -46,10 +53,12 @@ export function pipelineFindingsOf({ connectors, flows, refusals, connectorError
         ? `The ${first.kind} ${visibleInLine(first.name)} ${first.problem}.`
         : `${numberWord(failing.length)} parts of the pipeline are in trouble.`),
     topics.length > 0 && `Writes to ${topics.length === 1 ? topics[0] : `${topics.length} topics`} are refused.`,
+    paused.length === 1 && `The connector ${visibleInLine(paused[0]!.name)} is paused.`,
+    paused.length > 1 && `${numberWord(paused.length)} connectors are paused.`,
   ]
-  const sinks = connectors.map(({ name, group, problem }) => ({
-    problem,
-    name: `streambus-connect${group && `-${group}`}.${name}`,
+  const sinks = connectors.map((one) => ({
+    problem: one.problem || (paused.includes(one) ? 'is paused' : ''),
+    name: `${workerGroupOf(one.group)}.${one.name}`,
   }))
   return {
     sentence: sentences.find((one) => typeof one === 'string') ?? '',

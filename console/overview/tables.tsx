@@ -9,7 +9,7 @@ import { aliasOf } from '#core/base/text/name-alias.js'
 import { BrokerState } from '../cluster/brokers.js'
 import { hrefOf } from '../frame/address.js'
 import { spanName } from '../frame/clock.js'
-import { Lag } from '../groups/lag-text.js'
+import { LagOrRole, roleOf } from '../groups/group-role.js'
 import { Spark } from '../parts/plot.js'
 import { type Column, Table } from '../parts/table.js'
 import { brokerFigures, clusterDocument, consoleOf } from '../store/cluster.js'
@@ -33,19 +33,6 @@ interface GroupsProps {
 
 export function Groups({ look, hasFailed, pipeline }: GroupsProps) {
   const { rows = [], hasMore = false } = look ?? {}
-  // The workers' group keeps up even while all their connectors fail, so its row counts those instead.
-  const connectorsOf = (name: string) =>
-    pipeline?.connectors.filter(({ group }) => name === `streambus-connect${group && `-${group}`}`) ?? []
-  const workersText = (name: string): ComponentChildren => {
-    const all = connectorsOf(name)
-    const failing = all.filter(({ problem }) => problem !== '').length
-    return (
-      <a class={failing > 0 ? 'bad' : 'faint'} href="/pipeline/connectors">
-        {countOf(all.length, 'connector')}
-        {failing > 0 && `, ${failing} in trouble`}
-      </a>
-    )
-  }
   const nothing = hasFailed ? 'They can’t be listed.' : look === undefined ? 'Looking …' : 'No groups yet.'
   return (
     <section>
@@ -62,11 +49,12 @@ export function Groups({ look, hasFailed, pipeline }: GroupsProps) {
             </a>,
             <span key="">
               {stopped.length > 0 && <span class="lag bad">{countOf(stopped.length, 'partition')} stopped, </span>}
-              {connectorsOf(group).length > 0 ? (
-                workersText(group)
-              ) : (
-                <Lag track={track} memberCount={memberCount} unreachable={unreachable} />
-              )}
+              <LagOrRole
+                role={roleOf(group, pipeline)}
+                track={track}
+                memberCount={memberCount}
+                unreachable={unreachable}
+              />
             </span>,
             track.last === undefined || unreachable > 0 ? none : exactText(track.last.behindRecords),
             memberCount === 0 ? 'none' : exactText(memberCount),

@@ -36,7 +36,7 @@ export function RegisterSchema({ subject: given = '', like }: { subject?: string
   }
   const name = subject.value.trim()
   /** It is shown only while the form is as it was checked. */
-  const checked = useSignal({ of: '', messages: [] as readonly string[] })
+  const checked = useSignal({ of: '', messages: [] as readonly string[], isNew: false })
   const state = JSON.stringify([name, body])
   const pathOf = (): string => {
     if (name === '')
@@ -47,13 +47,16 @@ export function RegisterSchema({ subject: given = '', like }: { subject?: string
     const ask = async (): Promise<string[]> =>
       (await askRegistry<{ messages: string[] }>(`/compatibility${pathOf()}?verbose=true`, { method: 'POST', body }))
         .messages
-    checked.value = {
-      of: state,
-      messages: await ask().catch((error: unknown) => [Object.values(errorTexts(error)).join(' ')]),
+    const isNew = async (): Promise<boolean> =>
+      !(await askRegistry<string[]>(`/subjects?subjectPrefix=${encodeURIComponent(name)}`, {})).includes(name)
+    try {
+      checked.value = { of: state, messages: await ask(), isNew: await isNew() }
+    } catch (error) {
+      checked.value = { of: state, messages: [Object.values(errorTexts(error)).join(' ')], isNew: false }
     }
   }
   const register = async (): Promise<void> => {
-    checked.value = { of: '', messages: [] }
+    checked.value = { of: '', messages: [], isNew: false }
     const { version } = await askRegistry<{ version: number }>(pathOf(), { method: 'POST', body })
     go(hrefOf(['schemas', name], { version: String(version) }))
   }
@@ -106,7 +109,11 @@ export function RegisterSchema({ subject: given = '', like }: { subject?: string
       <div role="status">
         {checked.value.of === state &&
           (messages.length === 0 ? (
-            <p>It is valid, and compatible.</p>
+            <p>
+              {checked.value.isNew
+                ? 'It is valid. The subject is new, so there is nothing to compare it with.'
+                : 'It is valid, and compatible.'}
+            </p>
           ) : (
             messages.map((one) => (
               <p key={one} class="bad reason">

@@ -117,3 +117,9 @@ export function archiveProblemsOf(archive: ArchiveStatus, uptimeMs: number): Arc
       : 'Check the store, and that all partitions have a leader. For a large backlog, raise archiveBytesPerSecond.'
   return [...problems, { code: 'OTHER', severity: 'warning', what, remedy }]
 }
+
+/** A round that fails measures nothing, so an empty backlog may date from before the failure. */
+export function isBacklogKnown({ backlogBytes, partitions, problems }: ArchiveStatus): boolean {
+  const isEmpty = backlogBytes === 0 && partitions.behind === 0 && partitions.diverged === 0
+  return !isEmpty || problems.every(({ severity }) => severity !== 'error')
+}

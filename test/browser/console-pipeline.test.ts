@@ -107,10 +107,28 @@ describe('the pipeline in the console', () => {
       await look(path)
     }
 
+    for (const path of ['/groups', '/groups/streambus-connect']) {
+      await visit(path)
+      await room.see('1 connector, 1 in trouble')
+    }
+    await visit('/topics/in/configuration')
+    await button('Delete topic').click()
+    await room.see(/It is used by .*connector hook/)
+
     await visit('/pipeline/connectors/hook')
     await button('Pause connector').click()
     await room.page.getByText('paused', { exact: true }).waitFor()
     await look('a connector')
+    for (const [path, text] of [
+      ['/', 'The connector is paused'],
+      ['/pipeline?around=topic:in', 'hook is paused'],
+      ['/groups/streambus-connect.hook', 'its connector is paused'],
+    ] as const) {
+      await visit(path)
+      await room.see(text)
+    }
+    expect(await room.page.getByText('streambus consume').count()).to.equal(0)
+    await visit('/pipeline/connectors/hook')
     endpoint.answer = () => [200]
     await button('Resume connector').click()
     await until('the record arrives', () => endpoint.accepted.length === 1)
@@ -137,7 +155,7 @@ describe('the pipeline in the console', () => {
     await room.page.fill('#subject', 'sold-value')
     await room.page.fill('#schema', JSON.stringify(order))
     await button('Check').click()
-    await room.see('It is valid, and compatible.')
+    await room.see('It is valid. The subject is new')
     await submit()
     await room.see('level BACKWARD')
     await button('Check or add a version').click()
@@ -146,6 +164,8 @@ describe('the pipeline in the console', () => {
     await room.page.locator('dialog .bad', { hasText: 'coupon' }).waitFor()
     await look('a refused schema')
     await room.page.fill('#schema', JSON.stringify(orderWithNote))
+    await button('Check').click()
+    await room.see('It is valid, and compatible.')
     await submit()
     await room.page.locator('pre .read', { hasText: 'note' }).waitFor()
     await button('Delete').click()
@@ -210,6 +230,8 @@ describe('the pipeline in the console', () => {
     await room.see('The restore has begun')
     await until('the topic is back', () => one.admin.describeTopic('orders').catch(() => false))
     await until('the restore ends', () => one.status().restore === undefined)
+    await visit('/')
+    await room.see('began a restore')
     expect(await one.read('orders')).to.eql(numbered(4, 6))
   })
 

@@ -330,7 +330,7 @@ describe('a topic in the console', () => {
     await room.page.click('text=Save')
     await room.see('kept 2\u202fd')
     await room.page.click('text=Delete topic')
-    await room.see(/^1 record \(.*\) go for good/)
+    await room.see(/^This deletes 1 record \(.*\)\./)
     await room.page.fill('#sure', 'changing')
     await room.press('Enter')
     await room.page.locator('h1', { hasText: 'Topics' }).waitFor()

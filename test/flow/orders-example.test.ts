@@ -62,7 +62,14 @@ describe('the example with orders (long)', () => {
     await until(() => said.text.includes('on purpose: backups') || !isRunning(example), 120_000)
     const page = await browser.newPage()
     await page.goto(/The console +(\S+)/.exec(said.text)![1]!)
-    const causes = [/can't connect to PostgreSQL/i, /answered 500/, /cents/, /has failed.*JSON/, /Backups are failing/]
+    const causes = [
+      /can't connect to PostgreSQL/i,
+      /answered 500/,
+      /cents/,
+      /has failed.*JSON/,
+      /Backups are failing/,
+      /Not known while backups fail/,
+    ]
     for (const cause of causes) await page.getByText(cause).first().waitFor({ timeout: 120_000 })
     process.kill(-example.pid!, 'SIGINT')
     expect(await once(example, 'close'), said.text).to.eql([0, null])

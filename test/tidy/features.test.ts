@@ -16,7 +16,7 @@ describe("the README's features", () => {
     .slice(1)
 
   it('each have a row in the table of tests', () => {
-    const pages = allOf(sectionOf('README.md', 'What it does'), /\((docs\/[^)#]+)/g)
+    const pages = allOf(sectionOf('README.md', 'What it does'), /\((docs\/[^)#]+\.md)/g)
     expect(pages).to.have.length.above(15)
     expect(pages.filter((page) => !table.includes(`(../${page})`))).to.deep.equal([])
   })

@@ -58,6 +58,8 @@ const tales: Readonly<Record<string, DescribeEntry>> = {
     const resets = Object.fromEntries((Array.isArray(reset) ? reset : []).map((key) => [String(key), '']))
     return eventTextOf(changesOf({ ...(configs as object), ...resets }), ' of the broker')
   },
+  ManageArchive: ({ details: { request } }) =>
+    /"action":\s*"restore"/.test(String(request)) ? { text: 'began a restore', plain: 'A restore began' } : undefined,
   CloseConnection: ({ details: { of, address } }) => ({
     text: `closed a connection of ${String(of)} from ${String(address)}`,
     plain: 'A connection was closed',

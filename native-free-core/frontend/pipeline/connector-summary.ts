@@ -58,6 +58,7 @@ export function connectorSummaryOf(
   const hasOutbox = config['outbox.table'] || config['outbox.messages']
   const tables = itemsOf(config['tables']).map((table) => ({ table, topic: prefix + topicPartOf(table) }))
   const problem = problemOf(target, status)
+  const retries = problem === 'keeps failing' || problem === 'is held up'
   const noWorker = problem === '' ? '' : `Start one with streambus connect${group && ` --group ${group}`}`
   return {
     name,
@@ -67,7 +68,7 @@ export function connectorSummaryOf(
     state,
     worker,
     problem,
-    reason: status === undefined ? noWorker : trace,
+    reason: status === undefined ? noWorker : retries ? `${trace.replace(/\.$/, '')}. It tries again by itself` : trace,
     progress,
     retainedBytes,
     gapCount: status?.gapCount ?? 0,

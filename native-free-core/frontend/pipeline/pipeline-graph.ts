@@ -83,13 +83,14 @@ export class PipelineGraph {
   }
 
   private addConnector(connector: ConnectorSummary): void {
-    const { name, group, problem, reason, inputs, tables, prefixes, deadLetters } = connector
+    const { name, group, target, problem, reason, inputs, tables, prefixes, deadLetters } = connector
+    const rest = target === 'RUNNING' ? '' : `is ${target.toLowerCase()}`
     const id = this.node(
       'connector',
       connectorPath(connector),
       name,
       connector.class,
-      problem && `${problem}: ${reason}`,
+      problem === '' ? rest : `${problem}: ${reason}`,
     )
     this.groupNodes.set(`${workerGroupOf(group)}.${name}`, id)
     this.workerTopics.add(configTopicOf(group)).add(stateTopicOf(group))

@@ -95,7 +95,7 @@ export class Pipeline {
   }
 
   private async gather(principal: Principal, wanted: Wanted) {
-    const { authorize, figures } = this.services.context
+    const { authorize, cluster, figures } = this.services.context
     const [{ answers, missing }, groups] = await Promise.all([
       figures.others.ask(pipelineQuery, theBroker, wanted),
       this.connectors.read(),
@@ -105,7 +105,7 @@ export class Pipeline {
       authorize(principal, operation, 'topic', topic)
     const writers = parts
       .flatMap((part) => part.writers)
-      .filter(({ topic }) => may('describe', topic))
+      .filter(({ topic }) => cluster.image().topicByName(topic) !== undefined && may('describe', topic))
       .map((row): SeenWriter => {
         // The holder of a ticket has its signer's name.
         const isOwn = row.user === principal.name && principal.ticket === undefined

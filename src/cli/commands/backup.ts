@@ -3,7 +3,7 @@
  * Runs on: main. Touches: the client, stdout.
  */
 import type { ArchiveStatus, PointChoice, PointSummary } from '#core/archive/archive-api.js'
-import { archiveProblemsOf, archiveStateText, keysText } from '#core/archive/archive-summary.js'
+import { archiveProblemsOf, archiveStateText, keysText, isBacklogKnown } from '#core/archive/archive-summary.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { bytesText, countText, spanText } from '#core/base/text/quantities.js'
 import {
@@ -40,6 +40,7 @@ export async function backupStatus(invocation: Invocation): Promise<boolean> {
 function factsOf(archive: ArchiveStatus): [string, string][] {
   const { newest, oldestMs, restore, missingObjects } = archive
   const partitions = Object.entries(archive.partitions).filter(([state, count]) => count > 0 || state === 'current')
+  const isKnown = isBacklogKnown(archive)
   const facts: [string, string | undefined][] = [
     ['backups', archiveStateText(archive)],
     ['archive', `${archive.url}${archive.isEncrypted ? ', encrypted' : ''}`],
@@ -47,8 +48,8 @@ function factsOf(archive: ArchiveStatus): [string, string][] {
     ['newest', newest && pointText(newest)],
     ['oldest', oldestMs === undefined ? undefined : timeText(oldestMs)],
     ['stored', bytesText(archive.storedBytes)],
-    ['backlog', bytesText(archive.backlogBytes)],
-    ['partitions', partitions.map(([state, count]) => `${countText(count)} ${state}`).join(', ')],
+    ['backlog', isKnown ? bytesText(archive.backlogBytes) : 'not known while backups fail'],
+    ['partitions', isKnown ? partitions.map(([state, count]) => `${countText(count)} ${state}`).join(', ') : undefined],
     ['missing', missingObjects > 0 ? countOf(missingObjects, 'object') : undefined],
     ['restoring', restore && `${namesText(restore.topics)}: ${restoreText(restore)}`],
   ]

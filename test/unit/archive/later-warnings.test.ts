@@ -3,7 +3,7 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { laterWarnings } from '#src/cli/archive/plan-lines.js'
+import { laterWarnings } from '#core/archive/plan-texts.js'
 
 describe('the warnings of a started restore', () => {
   it('are those that the shown plan lacked', () => {
