@@ -214,8 +214,10 @@ describe('the pipeline in the console', () => {
     await room.page.fill('#sure', 'orders')
     await submit()
     await button('Add partitions').click()
+    await room.page.getByRole('heading', { name: /partitions/ }).waitFor()
     await submit()
-    await until(async () => (await one.admin.describeTopic('orders')).partitions.length === 2)
+    await room.page.locator('dialog').waitFor({ state: 'hidden' })
+    expect((await one.admin.describeTopic('orders')).partitions).to.have.length(2)
     expect(await one.read('orders')).to.eql(numbered(4, 6))
 
     await one.point()

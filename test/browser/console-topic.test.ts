@@ -350,7 +350,7 @@ describe('a topic in the console', () => {
       await room.page.fill('#token', token)
       await room.press('Enter')
       await room.see('You may not see this page')
-      expect(await room.page.locator('.tabs').textContent()).to.equal('MessagesKeysChartPartitionsConfiguration')
+      expect(await room.page.locator('.tabs').textContent()).to.equal('MessagesAboutKeysChartPartitionsConfiguration')
     } finally {
       await guarded.close()
       rmSync(folder, { recursive: true, force: true })
