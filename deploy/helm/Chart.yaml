@@ -1,6 +1,6 @@
 apiVersion: v2
 name: streambus-operator
 description: The operator for StreamBus clusters, topics and users
-version: 0.23.3
-appVersion: 0.23.3
+version: 0.24.0
+appVersion: 0.24.0
 kubeVersion: '>=1.30.0-0'
