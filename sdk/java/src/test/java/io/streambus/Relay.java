@@ -16,6 +16,9 @@ final class Relay implements AutoCloseable {
   private final Set<Socket> muted = ConcurrentHashMap.newKeySet();
   private final Address broker = Address.parseAll(BrokerFixture.SERVER).get(0);
 
+  /** A thread that waits in accept may still get a connection after the listener has closed. */
+  private volatile boolean down;
+
   Relay() throws IOException {
     listener = new ServerSocket(0, 50, InetAddress.getLoopbackAddress());
     new Thread(this::accept).start();
@@ -37,6 +40,7 @@ final class Relay implements AutoCloseable {
   }
 
   void goDown() throws IOException {
+    down = true;
     listener.close();
     cut();
   }
@@ -66,7 +70,7 @@ final class Relay implements AutoCloseable {
     try (from;
         to) {
       int count;
-      while ((count = from.getInputStream().read(buffer)) > 0) {
+      while ((count = from.getInputStream().read(buffer)) > 0 && !down) {
         if (!muted.contains(to)) {
           to.getOutputStream().write(buffer, 0, count);
         }
