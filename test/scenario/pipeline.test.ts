@@ -159,6 +159,13 @@ describe('the pipeline', () => {
       expect(JSON.stringify(await pipelineOf(ann, view!, name)), view).not.to.match(/secret|hidden|root/)
     }
     expect((await pipelineOf(ann, 'map', 'topic:secret')).nodes).to.eql([])
+    const reader = await named('reader', (await addUser(http, 'bob')).token)
+    await http.ok('POST /v1/acls', { acls: [topicAcl('bob', 'team')] })
+    const sent = reader.producer({ idempotent: false }).send({ topic: 'team', key: 'k', value: 'a' })
+    expect(await sent.catch(({ name }) => name)).to.equal('TOPIC_AUTHORIZATION_FAILED')
+    await http.ok('POST /v1/acls', { acls: [topicAcl('ann', 'team')] })
+    await refusalsIn(root, 'team', 3)
+    expect(JSON.stringify(await pipelineOf(ann, 'summary')), 'a refusal names its user').not.to.contain('bob')
     const forged = askBroker(ann, 'ReportFlow', { group: 'hidden-flow', json: JSON.stringify(flowReport()) })
     expect(await forged.catch(({ name }) => name)).to.equal('GROUP_AUTHORIZATION_FAILED')
   })

@@ -64,8 +64,8 @@ describe('every request of every protocol', () => {
       const { name, needs } = probe
       const answer = await probe.send(lines)
       const isAllowed = needs === '' || needs.split(' | ').some(hasAll)
-      // The metrics and the history name the errors of other requests.
-      const isRefused = isRefusal(answer.replace(/(# HELP|"events":).*/, ''))
+      // The metrics, the history and the map name the errors of other requests.
+      const isRefused = isRefusal(answer.replace(/(# HELP|"events":|\\"edges\\":).*/, ''))
       if (isRefused === isAllowed) wrong.push(`${name} needs "${needs}", but got ${answer.slice(0, 200)}`)
       if (!seesCluster && hidden.test(answer)) wrong.push(`${name} reveals ${hidden.exec(answer)![0]}`)
     }

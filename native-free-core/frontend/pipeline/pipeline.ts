@@ -35,6 +35,8 @@ const reaches: Readonly<Record<'map' | 'neighbours', Reach>> = {
 }
 const maxRowsPerBroker = 2000
 const maxRefusals = 100
+/** Their messages may quote a record. Those of other errors may name the writer. */
+const recordErrors = ['INVALID_RECORD', 'INVALID_TIMESTAMP', 'MESSAGE_TOO_LARGE']
 /** A flow whose group has been deleted is forgotten this long after its last report. One that can't start has none. */
 const withoutGroupMs = 600_000
 const strings = (names: string) => Object.fromEntries(names.split(' ').map((name) => [name, isString]))
@@ -109,11 +111,9 @@ export class Pipeline {
       .map((row): SeenWriter => {
         // The holder of a ticket has its signer's name.
         const isOwn = row.user === principal.name && principal.ticket === undefined
-        return {
-          ...row,
-          isOther: !isOwn && !principal.seesOthers,
-          message: isOwn || may('read', row.topic) ? row.message : '',
-        }
+        const isOther = !isOwn && !principal.seesOthers
+        const mayKnowWhy = isOwn || (may('read', row.topic) && (!isOther || recordErrors.includes(row.error)))
+        return { ...row, isOther, message: mayKnowWhy ? row.message : '' }
       })
     const readable = groups.filter(({ group }) => may('read', configTopicOf(group)) && may('read', stateTopicOf(group)))
     const reports = parts
