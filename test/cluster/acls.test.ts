@@ -104,7 +104,10 @@ describe('ACLs in a cluster', () => {
   })
 
   it("can be added as the manual's recipes say", async () => {
-    const recipes = readText('docs/operating/acls.md').match(/(?<=\| `)\S+ --[^`]+/g)!
+    const recipes = readText('docs/operating/acls.md')
+      .split('\n## Recipes\n')[1]!
+      .split('\n## ')[0]!
+      .match(/(?<=\| `)\S+ --[^`]+/g)!
     for (const recipe of recipes) await run(`acl add ${recipe.replaceAll("'", '')}`, admin.token)
     expect(await run('acl explain checkout write transactional-id checkout', admin.token)).to.include(
       'User:checkout allows',
