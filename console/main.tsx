@@ -36,14 +36,14 @@ const contents: Readonly<Record<string, Content>> = {
   '': { show: Overview },
   topics: { show: Topics, isFull: true },
   groups: { show: Groups },
-  pipeline: { show: later((all) => all.Pipeline) },
-  backups: { show: later((all) => all.BackupsPage) },
-  schemas: { show: later((all) => all.Schemas) },
-  connections: { show: later((all) => all.Connections), isFull: true },
+  pipeline: { show: later((all) => all.Pipeline, 'Pipeline') },
+  backups: { show: later((all) => all.BackupsPage, 'Backups') },
+  schemas: { show: later((all) => all.Schemas, 'Schemas') },
+  connections: { show: later((all) => all.Connections, 'Connections'), isFull: true },
   cluster: { show: Cluster },
-  access: { show: later((all) => all.Access) },
-  audit: { show: later((all) => all.Audit) },
-  settings: { show: later((all) => all.Settings) },
+  access: { show: later((all) => all.Access, 'Access') },
+  audit: { show: later((all) => all.Audit, 'Audit') },
+  settings: { show: later((all) => all.Settings, 'Settings') },
 }
 
 function contentOf([first = '', second]: readonly string[]): Content {

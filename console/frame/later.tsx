@@ -5,7 +5,7 @@
 import { signal } from '@preact/signals'
 import type { ComponentType } from 'preact'
 import type * as laterPages from '../later-pages.js'
-import { Blank, NotLoaded } from '../parts/notice.js'
+import { Blank, NotLoaded, Title } from '../parts/notice.js'
 
 type LaterPages = typeof laterPages
 
@@ -19,12 +19,22 @@ export function loadLaterPages(): void {
   )
 }
 
-export function later<Props extends object>(pick: (all: LaterPages) => ComponentType<Props>): ComponentType<Props> {
+/** A whole page gives its `title`, which stays in view while its script is missing. */
+export function later<Props extends object>(
+  pick: (all: LaterPages) => ComponentType<Props>,
+  title = '',
+): ComponentType<Props> {
   return (props) => {
     loadLaterPages()
-    if (pages.value === undefined) return <Blank />
-    if (pages.value === 'failed') return <NotLoaded />
-    const Page = pick(pages.value)
-    return <Page {...props} />
+    if (typeof pages.value === 'object') {
+      const Page = pick(pages.value)
+      return <Page {...props} />
+    }
+    return (
+      <>
+        {title !== '' && <Title text={title} />}
+        {pages.value === 'failed' ? <NotLoaded /> : <Blank />}
+      </>
+    )
   }
 }

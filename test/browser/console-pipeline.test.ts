@@ -78,6 +78,16 @@ describe('the pipeline in the console', () => {
     }
   })
 
+  it("keeps a page's heading if its script can't be loaded", async () => {
+    await room.open('/')
+    await room.page.route('**/console-later-pages-*', (route) =>
+      route.fulfill({ contentType: 'text/javascript', body: 'throw 1' }),
+    )
+    await room.page.goto(`http://127.0.0.1:${room.broker.port}/pipeline`)
+    await room.see('could not be loaded')
+    await room.expectAccessible('a page without its script')
+  })
+
   it('draws who is stuck and why, as text, and operates a connector for those with the right', async () => {
     await one.admin.createTopic({ name: 'in', configs: { 'cleanup.policy': 'compact' } })
     const till = await connect({ server: one.broker.url, token: rootToken, clientName: markup })
