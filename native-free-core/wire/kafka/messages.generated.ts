@@ -906,6 +906,171 @@ export function writeAlterReplicaLogDirsResponse(w: KafkaWriter, v: number, m: A
   if (v >= 2) { w.uvarint(0) }
 }
 
+export interface AlterShareGroupOffsetsRequestPartition {
+  /** The partition index. */
+  partitionIndex: number
+  /** The share-partition start offset. */
+  startOffset: number
+}
+
+export function defaultAlterShareGroupOffsetsRequestPartition(): AlterShareGroupOffsetsRequestPartition {
+  return { partitionIndex: 0, startOffset: 0 }
+}
+
+export function readAlterShareGroupOffsetsRequestPartition(r: KafkaReader, _v: number): AlterShareGroupOffsetsRequestPartition {
+  const m = defaultAlterShareGroupOffsetsRequestPartition()
+  m.partitionIndex = r.int32()
+  m.startOffset = r.int64()
+  r.skipTags()
+  return m
+}
+
+export function writeAlterShareGroupOffsetsRequestPartition(w: KafkaWriter, _v: number, m: AlterShareGroupOffsetsRequestPartition): void {
+  w.int32(m.partitionIndex)
+  w.int64(m.startOffset)
+  w.uvarint(0)
+}
+
+export interface AlterShareGroupOffsetsRequestTopic {
+  /** The topic name. */
+  topicName: string
+  /** Each partition to alter offsets for. */
+  partitions: AlterShareGroupOffsetsRequestPartition[]
+}
+
+export function defaultAlterShareGroupOffsetsRequestTopic(): AlterShareGroupOffsetsRequestTopic {
+  return { topicName: '', partitions: [] }
+}
+
+export function readAlterShareGroupOffsetsRequestTopic(r: KafkaReader, v: number): AlterShareGroupOffsetsRequestTopic {
+  const m = defaultAlterShareGroupOffsetsRequestTopic()
+  m.topicName = r.string(true)
+  m.partitions = r.array(true, () => readAlterShareGroupOffsetsRequestPartition(r, v))
+  r.skipTags()
+  return m
+}
+
+export function writeAlterShareGroupOffsetsRequestTopic(w: KafkaWriter, v: number, m: AlterShareGroupOffsetsRequestTopic): void {
+  w.string(m.topicName, true)
+  w.array(m.partitions, true, (item) => writeAlterShareGroupOffsetsRequestPartition(w, v, item))
+  w.uvarint(0)
+}
+
+export interface AlterShareGroupOffsetsRequest {
+  /** The group identifier. */
+  groupId: string
+  /** The topics to alter offsets for. */
+  topics: AlterShareGroupOffsetsRequestTopic[]
+}
+
+export function defaultAlterShareGroupOffsetsRequest(): AlterShareGroupOffsetsRequest {
+  return { groupId: '', topics: [] }
+}
+
+export function readAlterShareGroupOffsetsRequest(r: KafkaReader, v: number): AlterShareGroupOffsetsRequest {
+  const m = defaultAlterShareGroupOffsetsRequest()
+  m.groupId = r.string(true)
+  m.topics = r.array(true, () => readAlterShareGroupOffsetsRequestTopic(r, v))
+  r.skipTags()
+  return m
+}
+
+export function writeAlterShareGroupOffsetsRequest(w: KafkaWriter, v: number, m: AlterShareGroupOffsetsRequest): void {
+  w.string(m.groupId, true)
+  w.array(m.topics, true, (item) => writeAlterShareGroupOffsetsRequestTopic(w, v, item))
+  w.uvarint(0)
+}
+
+export interface AlterShareGroupOffsetsResponsePartition {
+  /** The partition index. */
+  partitionIndex: number
+  /** The error code, or 0 if there was no error. */
+  errorCode: number
+  /** The error message, or null if there was no error. */
+  errorMessage: string | null
+}
+
+export function defaultAlterShareGroupOffsetsResponsePartition(): AlterShareGroupOffsetsResponsePartition {
+  return { partitionIndex: 0, errorCode: 0, errorMessage: null }
+}
+
+export function readAlterShareGroupOffsetsResponsePartition(r: KafkaReader, _v: number): AlterShareGroupOffsetsResponsePartition {
+  const m = defaultAlterShareGroupOffsetsResponsePartition()
+  m.partitionIndex = r.int32()
+  m.errorCode = r.int16()
+  m.errorMessage = r.nullableString(true)
+  r.skipTags()
+  return m
+}
+
+export function writeAlterShareGroupOffsetsResponsePartition(w: KafkaWriter, _v: number, m: AlterShareGroupOffsetsResponsePartition): void {
+  w.int32(m.partitionIndex)
+  w.int16(m.errorCode)
+  w.string(m.errorMessage, true)
+  w.uvarint(0)
+}
+
+export interface AlterShareGroupOffsetsResponseTopic {
+  /** The topic name. */
+  topicName: string
+  /** The unique topic ID. */
+  topicId: string
+  partitions: AlterShareGroupOffsetsResponsePartition[]
+}
+
+export function defaultAlterShareGroupOffsetsResponseTopic(): AlterShareGroupOffsetsResponseTopic {
+  return { topicName: '', topicId: zeroUuid, partitions: [] }
+}
+
+export function readAlterShareGroupOffsetsResponseTopic(r: KafkaReader, v: number): AlterShareGroupOffsetsResponseTopic {
+  const m = defaultAlterShareGroupOffsetsResponseTopic()
+  m.topicName = r.string(true)
+  m.topicId = r.uuid()
+  m.partitions = r.array(true, () => readAlterShareGroupOffsetsResponsePartition(r, v))
+  r.skipTags()
+  return m
+}
+
+export function writeAlterShareGroupOffsetsResponseTopic(w: KafkaWriter, v: number, m: AlterShareGroupOffsetsResponseTopic): void {
+  w.string(m.topicName, true)
+  w.uuid(m.topicId)
+  w.array(m.partitions, true, (item) => writeAlterShareGroupOffsetsResponsePartition(w, v, item))
+  w.uvarint(0)
+}
+
+export interface AlterShareGroupOffsetsResponse {
+  /** The duration in milliseconds for which the request was throttled due to a quota violation, or zero if the request did not violate any quota. */
+  throttleTimeMs: number
+  /** The top-level error code, or 0 if there was no error. */
+  errorCode: number
+  /** The top-level error message, or null if there was no error. */
+  errorMessage: string | null
+  /** The results for each topic. */
+  responses: AlterShareGroupOffsetsResponseTopic[]
+}
+
+export function defaultAlterShareGroupOffsetsResponse(): AlterShareGroupOffsetsResponse {
+  return { throttleTimeMs: 0, errorCode: 0, errorMessage: null, responses: [] }
+}
+
+export function readAlterShareGroupOffsetsResponse(r: KafkaReader, v: number): AlterShareGroupOffsetsResponse {
+  const m = defaultAlterShareGroupOffsetsResponse()
+  m.throttleTimeMs = r.int32()
+  m.errorCode = r.int16()
+  m.errorMessage = r.nullableString(true)
+  m.responses = r.array(true, () => readAlterShareGroupOffsetsResponseTopic(r, v))
+  r.skipTags()
+  return m
+}
+
+export function writeAlterShareGroupOffsetsResponse(w: KafkaWriter, v: number, m: AlterShareGroupOffsetsResponse): void {
+  w.int32(m.throttleTimeMs)
+  w.int16(m.errorCode)
+  w.string(m.errorMessage, true)
+  w.array(m.responses, true, (item) => writeAlterShareGroupOffsetsResponseTopic(w, v, item))
+  w.uvarint(0)
+}
+
 export interface AlterUserScramCredentialsRequestScramCredentialDeletion {
   /** The user name. */
   name: string
@@ -2573,6 +2738,118 @@ export function writeDeleteRecordsResponse(w: KafkaWriter, v: number, m: DeleteR
   if (v >= 2) { w.uvarint(0) }
 }
 
+export interface DeleteShareGroupOffsetsRequestTopic {
+  /** The topic name. */
+  topicName: string
+}
+
+export function defaultDeleteShareGroupOffsetsRequestTopic(): DeleteShareGroupOffsetsRequestTopic {
+  return { topicName: '' }
+}
+
+export function readDeleteShareGroupOffsetsRequestTopic(r: KafkaReader, _v: number): DeleteShareGroupOffsetsRequestTopic {
+  const m = defaultDeleteShareGroupOffsetsRequestTopic()
+  m.topicName = r.string(true)
+  r.skipTags()
+  return m
+}
+
+export function writeDeleteShareGroupOffsetsRequestTopic(w: KafkaWriter, _v: number, m: DeleteShareGroupOffsetsRequestTopic): void {
+  w.string(m.topicName, true)
+  w.uvarint(0)
+}
+
+export interface DeleteShareGroupOffsetsRequest {
+  /** The group identifier. */
+  groupId: string
+  /** The topics to delete offsets for. */
+  topics: DeleteShareGroupOffsetsRequestTopic[]
+}
+
+export function defaultDeleteShareGroupOffsetsRequest(): DeleteShareGroupOffsetsRequest {
+  return { groupId: '', topics: [] }
+}
+
+export function readDeleteShareGroupOffsetsRequest(r: KafkaReader, v: number): DeleteShareGroupOffsetsRequest {
+  const m = defaultDeleteShareGroupOffsetsRequest()
+  m.groupId = r.string(true)
+  m.topics = r.array(true, () => readDeleteShareGroupOffsetsRequestTopic(r, v))
+  r.skipTags()
+  return m
+}
+
+export function writeDeleteShareGroupOffsetsRequest(w: KafkaWriter, v: number, m: DeleteShareGroupOffsetsRequest): void {
+  w.string(m.groupId, true)
+  w.array(m.topics, true, (item) => writeDeleteShareGroupOffsetsRequestTopic(w, v, item))
+  w.uvarint(0)
+}
+
+export interface DeleteShareGroupOffsetsResponseTopic {
+  /** The topic name. */
+  topicName: string
+  /** The unique topic ID. */
+  topicId: string
+  /** The topic-level error code, or 0 if there was no error. */
+  errorCode: number
+  /** The topic-level error message, or null if there was no error. */
+  errorMessage: string | null
+}
+
+export function defaultDeleteShareGroupOffsetsResponseTopic(): DeleteShareGroupOffsetsResponseTopic {
+  return { topicName: '', topicId: zeroUuid, errorCode: 0, errorMessage: null }
+}
+
+export function readDeleteShareGroupOffsetsResponseTopic(r: KafkaReader, _v: number): DeleteShareGroupOffsetsResponseTopic {
+  const m = defaultDeleteShareGroupOffsetsResponseTopic()
+  m.topicName = r.string(true)
+  m.topicId = r.uuid()
+  m.errorCode = r.int16()
+  m.errorMessage = r.nullableString(true)
+  r.skipTags()
+  return m
+}
+
+export function writeDeleteShareGroupOffsetsResponseTopic(w: KafkaWriter, _v: number, m: DeleteShareGroupOffsetsResponseTopic): void {
+  w.string(m.topicName, true)
+  w.uuid(m.topicId)
+  w.int16(m.errorCode)
+  w.string(m.errorMessage, true)
+  w.uvarint(0)
+}
+
+export interface DeleteShareGroupOffsetsResponse {
+  /** The duration in milliseconds for which the request was throttled due to a quota violation, or zero if the request did not violate any quota. */
+  throttleTimeMs: number
+  /** The top-level error code, or 0 if there was no error. */
+  errorCode: number
+  /** The top-level error message, or null if there was no error. */
+  errorMessage: string | null
+  /** The results for each topic. */
+  responses: DeleteShareGroupOffsetsResponseTopic[]
+}
+
+export function defaultDeleteShareGroupOffsetsResponse(): DeleteShareGroupOffsetsResponse {
+  return { throttleTimeMs: 0, errorCode: 0, errorMessage: null, responses: [] }
+}
+
+export function readDeleteShareGroupOffsetsResponse(r: KafkaReader, v: number): DeleteShareGroupOffsetsResponse {
+  const m = defaultDeleteShareGroupOffsetsResponse()
+  m.throttleTimeMs = r.int32()
+  m.errorCode = r.int16()
+  m.errorMessage = r.nullableString(true)
+  m.responses = r.array(true, () => readDeleteShareGroupOffsetsResponseTopic(r, v))
+  r.skipTags()
+  return m
+}
+
+export function writeDeleteShareGroupOffsetsResponse(w: KafkaWriter, v: number, m: DeleteShareGroupOffsetsResponse): void {
+  w.int32(m.throttleTimeMs)
+  w.int16(m.errorCode)
+  w.string(m.errorMessage, true)
+  w.array(m.responses, true, (item) => writeDeleteShareGroupOffsetsResponseTopic(w, v, item))
+  w.uvarint(0)
+}
+
 export interface DeleteTopicsRequestDeleteTopicState {
   /** The topic name. */
   name: string | null
@@ -4050,6 +4327,204 @@ export function writeDescribeQuorumResponse(w: KafkaWriter, v: number, m: Descri
   if (v >= 2) { w.string(m.errorMessage, true) }
   w.array(m.topics, true, (item) => writeDescribeQuorumResponseTopicData(w, v, item))
   if (v >= 2) { w.array(m.nodes, true, (item) => writeDescribeQuorumResponseNode(w, v, item)) }
+  w.uvarint(0)
+}
+
+export interface DescribeShareGroupOffsetsRequestTopic {
+  /** The topic name. */
+  topicName: string
+  /** The partitions. */
+  partitions: number[]
+}
+
+export function defaultDescribeShareGroupOffsetsRequestTopic(): DescribeShareGroupOffsetsRequestTopic {
+  return { topicName: '', partitions: [] }
+}
+
+export function readDescribeShareGroupOffsetsRequestTopic(r: KafkaReader, _v: number): DescribeShareGroupOffsetsRequestTopic {
+  const m = defaultDescribeShareGroupOffsetsRequestTopic()
+  m.topicName = r.string(true)
+  m.partitions = r.array(true, () => r.int32())
+  r.skipTags()
+  return m
+}
+
+export function writeDescribeShareGroupOffsetsRequestTopic(w: KafkaWriter, _v: number, m: DescribeShareGroupOffsetsRequestTopic): void {
+  w.string(m.topicName, true)
+  w.array(m.partitions, true, (item) => w.int32(item))
+  w.uvarint(0)
+}
+
+export interface DescribeShareGroupOffsetsRequestGroup {
+  /** The group identifier. */
+  groupId: string
+  /** The topics to describe offsets for, or null for all topic-partitions. */
+  topics: DescribeShareGroupOffsetsRequestTopic[] | null
+}
+
+export function defaultDescribeShareGroupOffsetsRequestGroup(): DescribeShareGroupOffsetsRequestGroup {
+  return { groupId: '', topics: [] }
+}
+
+export function readDescribeShareGroupOffsetsRequestGroup(r: KafkaReader, v: number): DescribeShareGroupOffsetsRequestGroup {
+  const m = defaultDescribeShareGroupOffsetsRequestGroup()
+  m.groupId = r.string(true)
+  m.topics = r.nullableArray(true, () => readDescribeShareGroupOffsetsRequestTopic(r, v))
+  r.skipTags()
+  return m
+}
+
+export function writeDescribeShareGroupOffsetsRequestGroup(w: KafkaWriter, v: number, m: DescribeShareGroupOffsetsRequestGroup): void {
+  w.string(m.groupId, true)
+  w.array(m.topics, true, (item) => writeDescribeShareGroupOffsetsRequestTopic(w, v, item))
+  w.uvarint(0)
+}
+
+export interface DescribeShareGroupOffsetsRequest {
+  /** The groups to describe offsets for. */
+  groups: DescribeShareGroupOffsetsRequestGroup[]
+}
+
+export function defaultDescribeShareGroupOffsetsRequest(): DescribeShareGroupOffsetsRequest {
+  return { groups: [] }
+}
+
+export function readDescribeShareGroupOffsetsRequest(r: KafkaReader, v: number): DescribeShareGroupOffsetsRequest {
+  const m = defaultDescribeShareGroupOffsetsRequest()
+  m.groups = r.array(true, () => readDescribeShareGroupOffsetsRequestGroup(r, v))
+  r.skipTags()
+  return m
+}
+
+export function writeDescribeShareGroupOffsetsRequest(w: KafkaWriter, v: number, m: DescribeShareGroupOffsetsRequest): void {
+  w.array(m.groups, true, (item) => writeDescribeShareGroupOffsetsRequestGroup(w, v, item))
+  w.uvarint(0)
+}
+
+export interface DescribeShareGroupOffsetsResponsePartition {
+  /** The partition index. */
+  partitionIndex: number
+  /** The share-partition start offset. */
+  startOffset: number
+  /** The leader epoch of the partition. */
+  leaderEpoch: number
+  /** The share-partition lag. */
+  lag: number
+  /** The partition-level error code, or 0 if there was no error. */
+  errorCode: number
+  /** The partition-level error message, or null if there was no error. */
+  errorMessage: string | null
+}
+
+export function defaultDescribeShareGroupOffsetsResponsePartition(): DescribeShareGroupOffsetsResponsePartition {
+  return { partitionIndex: 0, startOffset: 0, leaderEpoch: 0, lag: -1, errorCode: 0, errorMessage: null }
+}
+
+export function readDescribeShareGroupOffsetsResponsePartition(r: KafkaReader, v: number): DescribeShareGroupOffsetsResponsePartition {
+  const m = defaultDescribeShareGroupOffsetsResponsePartition()
+  m.partitionIndex = r.int32()
+  m.startOffset = r.int64()
+  m.leaderEpoch = r.int32()
+  if (v >= 1) { m.lag = r.int64() }
+  m.errorCode = r.int16()
+  m.errorMessage = r.nullableString(true)
+  r.skipTags()
+  return m
+}
+
+export function writeDescribeShareGroupOffsetsResponsePartition(w: KafkaWriter, v: number, m: DescribeShareGroupOffsetsResponsePartition): void {
+  w.int32(m.partitionIndex)
+  w.int64(m.startOffset)
+  w.int32(m.leaderEpoch)
+  if (v >= 1) { w.int64(m.lag) }
+  w.int16(m.errorCode)
+  w.string(m.errorMessage, true)
+  w.uvarint(0)
+}
+
+export interface DescribeShareGroupOffsetsResponseTopic {
+  /** The topic name. */
+  topicName: string
+  /** The unique topic ID. */
+  topicId: string
+  partitions: DescribeShareGroupOffsetsResponsePartition[]
+}
+
+export function defaultDescribeShareGroupOffsetsResponseTopic(): DescribeShareGroupOffsetsResponseTopic {
+  return { topicName: '', topicId: zeroUuid, partitions: [] }
+}
+
+export function readDescribeShareGroupOffsetsResponseTopic(r: KafkaReader, v: number): DescribeShareGroupOffsetsResponseTopic {
+  const m = defaultDescribeShareGroupOffsetsResponseTopic()
+  m.topicName = r.string(true)
+  m.topicId = r.uuid()
+  m.partitions = r.array(true, () => readDescribeShareGroupOffsetsResponsePartition(r, v))
+  r.skipTags()
+  return m
+}
+
+export function writeDescribeShareGroupOffsetsResponseTopic(w: KafkaWriter, v: number, m: DescribeShareGroupOffsetsResponseTopic): void {
+  w.string(m.topicName, true)
+  w.uuid(m.topicId)
+  w.array(m.partitions, true, (item) => writeDescribeShareGroupOffsetsResponsePartition(w, v, item))
+  w.uvarint(0)
+}
+
+export interface DescribeShareGroupOffsetsResponseGroup {
+  /** The group identifier. */
+  groupId: string
+  /** The results for each topic. */
+  topics: DescribeShareGroupOffsetsResponseTopic[]
+  /** The group-level error code, or 0 if there was no error. */
+  errorCode: number
+  /** The group-level error message, or null if there was no error. */
+  errorMessage: string | null
+}
+
+export function defaultDescribeShareGroupOffsetsResponseGroup(): DescribeShareGroupOffsetsResponseGroup {
+  return { groupId: '', topics: [], errorCode: 0, errorMessage: null }
+}
+
+export function readDescribeShareGroupOffsetsResponseGroup(r: KafkaReader, v: number): DescribeShareGroupOffsetsResponseGroup {
+  const m = defaultDescribeShareGroupOffsetsResponseGroup()
+  m.groupId = r.string(true)
+  m.topics = r.array(true, () => readDescribeShareGroupOffsetsResponseTopic(r, v))
+  m.errorCode = r.int16()
+  m.errorMessage = r.nullableString(true)
+  r.skipTags()
+  return m
+}
+
+export function writeDescribeShareGroupOffsetsResponseGroup(w: KafkaWriter, v: number, m: DescribeShareGroupOffsetsResponseGroup): void {
+  w.string(m.groupId, true)
+  w.array(m.topics, true, (item) => writeDescribeShareGroupOffsetsResponseTopic(w, v, item))
+  w.int16(m.errorCode)
+  w.string(m.errorMessage, true)
+  w.uvarint(0)
+}
+
+export interface DescribeShareGroupOffsetsResponse {
+  /** The duration in milliseconds for which the request was throttled due to a quota violation, or zero if the request did not violate any quota. */
+  throttleTimeMs: number
+  /** The results for each group. */
+  groups: DescribeShareGroupOffsetsResponseGroup[]
+}
+
+export function defaultDescribeShareGroupOffsetsResponse(): DescribeShareGroupOffsetsResponse {
+  return { throttleTimeMs: 0, groups: [] }
+}
+
+export function readDescribeShareGroupOffsetsResponse(r: KafkaReader, v: number): DescribeShareGroupOffsetsResponse {
+  const m = defaultDescribeShareGroupOffsetsResponse()
+  m.throttleTimeMs = r.int32()
+  m.groups = r.array(true, () => readDescribeShareGroupOffsetsResponseGroup(r, v))
+  r.skipTags()
+  return m
+}
+
+export function writeDescribeShareGroupOffsetsResponse(w: KafkaWriter, v: number, m: DescribeShareGroupOffsetsResponse): void {
+  w.int32(m.throttleTimeMs)
+  w.array(m.groups, true, (item) => writeDescribeShareGroupOffsetsResponseGroup(w, v, item))
   w.uvarint(0)
 }
 
@@ -7848,6 +8323,980 @@ export function writeSaslHandshakeResponse(w: KafkaWriter, _v: number, m: SaslHa
   w.array(m.mechanisms, false, (item) => w.string(item, false))
 }
 
+export interface ShareAcknowledgeRequestAcknowledgementBatch {
+  /** First offset of batch of records to acknowledge. */
+  firstOffset: number
+  /** Last offset (inclusive) of batch of records to acknowledge. */
+  lastOffset: number
+  /** Array of acknowledge types - 0:Gap,1:Accept,2:Release,3:Reject,4:Renew. */
+  acknowledgeTypes: number[]
+}
+
+export function defaultShareAcknowledgeRequestAcknowledgementBatch(): ShareAcknowledgeRequestAcknowledgementBatch {
+  return { firstOffset: 0, lastOffset: 0, acknowledgeTypes: [] }
+}
+
+export function readShareAcknowledgeRequestAcknowledgementBatch(r: KafkaReader, _v: number): ShareAcknowledgeRequestAcknowledgementBatch {
+  const m = defaultShareAcknowledgeRequestAcknowledgementBatch()
+  m.firstOffset = r.int64()
+  m.lastOffset = r.int64()
+  m.acknowledgeTypes = r.array(true, () => r.int8())
+  r.skipTags()
+  return m
+}
+
+export function writeShareAcknowledgeRequestAcknowledgementBatch(w: KafkaWriter, _v: number, m: ShareAcknowledgeRequestAcknowledgementBatch): void {
+  w.int64(m.firstOffset)
+  w.int64(m.lastOffset)
+  w.array(m.acknowledgeTypes, true, (item) => w.int8(item))
+  w.uvarint(0)
+}
+
+export interface ShareAcknowledgeRequestAcknowledgePartition {
+  /** The partition index. */
+  partitionIndex: number
+  /** Record batches to acknowledge. */
+  acknowledgementBatches: ShareAcknowledgeRequestAcknowledgementBatch[]
+}
+
+export function defaultShareAcknowledgeRequestAcknowledgePartition(): ShareAcknowledgeRequestAcknowledgePartition {
+  return { partitionIndex: 0, acknowledgementBatches: [] }
+}
+
+export function readShareAcknowledgeRequestAcknowledgePartition(r: KafkaReader, v: number): ShareAcknowledgeRequestAcknowledgePartition {
+  const m = defaultShareAcknowledgeRequestAcknowledgePartition()
+  m.partitionIndex = r.int32()
+  m.acknowledgementBatches = r.array(true, () => readShareAcknowledgeRequestAcknowledgementBatch(r, v))
+  r.skipTags()
+  return m
+}
+
+export function writeShareAcknowledgeRequestAcknowledgePartition(w: KafkaWriter, v: number, m: ShareAcknowledgeRequestAcknowledgePartition): void {
+  w.int32(m.partitionIndex)
+  w.array(m.acknowledgementBatches, true, (item) => writeShareAcknowledgeRequestAcknowledgementBatch(w, v, item))
+  w.uvarint(0)
+}
+
+export interface ShareAcknowledgeRequestAcknowledgeTopic {
+  /** The unique topic ID. */
+  topicId: string
+  /** The partitions containing records to acknowledge. */
+  partitions: ShareAcknowledgeRequestAcknowledgePartition[]
+}
+
+export function defaultShareAcknowledgeRequestAcknowledgeTopic(): ShareAcknowledgeRequestAcknowledgeTopic {
+  return { topicId: zeroUuid, partitions: [] }
+}
+
+export function readShareAcknowledgeRequestAcknowledgeTopic(r: KafkaReader, v: number): ShareAcknowledgeRequestAcknowledgeTopic {
+  const m = defaultShareAcknowledgeRequestAcknowledgeTopic()
+  m.topicId = r.uuid()
+  m.partitions = r.array(true, () => readShareAcknowledgeRequestAcknowledgePartition(r, v))
+  r.skipTags()
+  return m
+}
+
+export function writeShareAcknowledgeRequestAcknowledgeTopic(w: KafkaWriter, v: number, m: ShareAcknowledgeRequestAcknowledgeTopic): void {
+  w.uuid(m.topicId)
+  w.array(m.partitions, true, (item) => writeShareAcknowledgeRequestAcknowledgePartition(w, v, item))
+  w.uvarint(0)
+}
+
+export interface ShareAcknowledgeRequest {
+  /** The group identifier. */
+  groupId: string | null
+  /** The member ID. */
+  memberId: string | null
+  /** The current share session epoch: 0 to open a share session; -1 to close it; otherwise increments for consecutive requests. */
+  shareSessionEpoch: number
+  /** Whether Renew type acknowledgements present in AcknowledgementBatches. */
+  isRenewAck: boolean
+  /** The topics containing records to acknowledge. */
+  topics: ShareAcknowledgeRequestAcknowledgeTopic[]
+}
+
+export function defaultShareAcknowledgeRequest(): ShareAcknowledgeRequest {
+  return { groupId: null, memberId: '', shareSessionEpoch: 0, isRenewAck: false, topics: [] }
+}
+
+export function readShareAcknowledgeRequest(r: KafkaReader, v: number): ShareAcknowledgeRequest {
+  const m = defaultShareAcknowledgeRequest()
+  m.groupId = r.nullableString(true)
+  m.memberId = r.nullableString(true)
+  m.shareSessionEpoch = r.int32()
+  if (v >= 2) { m.isRenewAck = r.bool() }
+  m.topics = r.array(true, () => readShareAcknowledgeRequestAcknowledgeTopic(r, v))
+  r.skipTags()
+  return m
+}
+
+export function writeShareAcknowledgeRequest(w: KafkaWriter, v: number, m: ShareAcknowledgeRequest): void {
+  w.string(m.groupId, true)
+  w.string(m.memberId, true)
+  w.int32(m.shareSessionEpoch)
+  if (v >= 2) { w.bool(m.isRenewAck) }
+  w.array(m.topics, true, (item) => writeShareAcknowledgeRequestAcknowledgeTopic(w, v, item))
+  w.uvarint(0)
+}
+
+export interface ShareAcknowledgeResponseLeaderIdAndEpoch {
+  /** The ID of the current leader or -1 if the leader is unknown. */
+  leaderId: number
+  /** The latest known leader epoch. */
+  leaderEpoch: number
+}
+
+export function defaultShareAcknowledgeResponseLeaderIdAndEpoch(): ShareAcknowledgeResponseLeaderIdAndEpoch {
+  return { leaderId: 0, leaderEpoch: 0 }
+}
+
+export function readShareAcknowledgeResponseLeaderIdAndEpoch(r: KafkaReader, _v: number): ShareAcknowledgeResponseLeaderIdAndEpoch {
+  const m = defaultShareAcknowledgeResponseLeaderIdAndEpoch()
+  m.leaderId = r.int32()
+  m.leaderEpoch = r.int32()
+  r.skipTags()
+  return m
+}
+
+export function writeShareAcknowledgeResponseLeaderIdAndEpoch(w: KafkaWriter, _v: number, m: ShareAcknowledgeResponseLeaderIdAndEpoch): void {
+  w.int32(m.leaderId)
+  w.int32(m.leaderEpoch)
+  w.uvarint(0)
+}
+
+export interface ShareAcknowledgeResponsePartitionData {
+  /** The partition index. */
+  partitionIndex: number
+  /** The error code, or 0 if there was no error. */
+  errorCode: number
+  /** The error message, or null if there was no error. */
+  errorMessage: string | null
+  /** The current leader of the partition. */
+  currentLeader: ShareAcknowledgeResponseLeaderIdAndEpoch
+}
+
+export function defaultShareAcknowledgeResponsePartitionData(): ShareAcknowledgeResponsePartitionData {
+  return { partitionIndex: 0, errorCode: 0, errorMessage: null, currentLeader: defaultShareAcknowledgeResponseLeaderIdAndEpoch() }
+}
+
+export function readShareAcknowledgeResponsePartitionData(r: KafkaReader, v: number): ShareAcknowledgeResponsePartitionData {
+  const m = defaultShareAcknowledgeResponsePartitionData()
+  m.partitionIndex = r.int32()
+  m.errorCode = r.int16()
+  m.errorMessage = r.nullableString(true)
+  m.currentLeader = readShareAcknowledgeResponseLeaderIdAndEpoch(r, v)
+  r.skipTags()
+  return m
+}
+
+export function writeShareAcknowledgeResponsePartitionData(w: KafkaWriter, v: number, m: ShareAcknowledgeResponsePartitionData): void {
+  w.int32(m.partitionIndex)
+  w.int16(m.errorCode)
+  w.string(m.errorMessage, true)
+  writeShareAcknowledgeResponseLeaderIdAndEpoch(w, v, m.currentLeader)
+  w.uvarint(0)
+}
+
+export interface ShareAcknowledgeResponseShareAcknowledgeTopicResponse {
+  /** The unique topic ID. */
+  topicId: string
+  /** The topic partitions. */
+  partitions: ShareAcknowledgeResponsePartitionData[]
+}
+
+export function defaultShareAcknowledgeResponseShareAcknowledgeTopicResponse(): ShareAcknowledgeResponseShareAcknowledgeTopicResponse {
+  return { topicId: zeroUuid, partitions: [] }
+}
+
+export function readShareAcknowledgeResponseShareAcknowledgeTopicResponse(r: KafkaReader, v: number): ShareAcknowledgeResponseShareAcknowledgeTopicResponse {
+  const m = defaultShareAcknowledgeResponseShareAcknowledgeTopicResponse()
+  m.topicId = r.uuid()
+  m.partitions = r.array(true, () => readShareAcknowledgeResponsePartitionData(r, v))
+  r.skipTags()
+  return m
+}
+
+export function writeShareAcknowledgeResponseShareAcknowledgeTopicResponse(w: KafkaWriter, v: number, m: ShareAcknowledgeResponseShareAcknowledgeTopicResponse): void {
+  w.uuid(m.topicId)
+  w.array(m.partitions, true, (item) => writeShareAcknowledgeResponsePartitionData(w, v, item))
+  w.uvarint(0)
+}
+
+export interface ShareAcknowledgeResponseNodeEndpoint {
+  /** The ID of the associated node. */
+  nodeId: number
+  /** The node's hostname. */
+  host: string
+  /** The node's port. */
+  port: number
+  /** The rack of the node, or null if it has not been assigned to a rack. */
+  rack: string | null
+}
+
+export function defaultShareAcknowledgeResponseNodeEndpoint(): ShareAcknowledgeResponseNodeEndpoint {
+  return { nodeId: 0, host: '', port: 0, rack: null }
+}
+
+export function readShareAcknowledgeResponseNodeEndpoint(r: KafkaReader, _v: number): ShareAcknowledgeResponseNodeEndpoint {
+  const m = defaultShareAcknowledgeResponseNodeEndpoint()
+  m.nodeId = r.int32()
+  m.host = r.string(true)
+  m.port = r.int32()
+  m.rack = r.nullableString(true)
+  r.skipTags()
+  return m
+}
+
+export function writeShareAcknowledgeResponseNodeEndpoint(w: KafkaWriter, _v: number, m: ShareAcknowledgeResponseNodeEndpoint): void {
+  w.int32(m.nodeId)
+  w.string(m.host, true)
+  w.int32(m.port)
+  w.string(m.rack, true)
+  w.uvarint(0)
+}
+
+export interface ShareAcknowledgeResponse {
+  /** The duration in milliseconds for which the request was throttled due to a quota violation, or zero if the request did not violate any quota. */
+  throttleTimeMs: number
+  /** The top level response error code. */
+  errorCode: number
+  /** The top-level error message, or null if there was no error. */
+  errorMessage: string | null
+  /** The time in milliseconds for which the acquired records are locked. */
+  acquisitionLockTimeoutMs: number
+  /** The response topics. */
+  responses: ShareAcknowledgeResponseShareAcknowledgeTopicResponse[]
+  /** Endpoints for all current leaders enumerated in PartitionData with error NOT_LEADER_OR_FOLLOWER. */
+  nodeEndpoints: ShareAcknowledgeResponseNodeEndpoint[]
+}
+
+export function defaultShareAcknowledgeResponse(): ShareAcknowledgeResponse {
+  return { throttleTimeMs: 0, errorCode: 0, errorMessage: null, acquisitionLockTimeoutMs: 0, responses: [], nodeEndpoints: [] }
+}
+
+export function readShareAcknowledgeResponse(r: KafkaReader, v: number): ShareAcknowledgeResponse {
+  const m = defaultShareAcknowledgeResponse()
+  m.throttleTimeMs = r.int32()
+  m.errorCode = r.int16()
+  m.errorMessage = r.nullableString(true)
+  if (v >= 2) { m.acquisitionLockTimeoutMs = r.int32() }
+  m.responses = r.array(true, () => readShareAcknowledgeResponseShareAcknowledgeTopicResponse(r, v))
+  m.nodeEndpoints = r.array(true, () => readShareAcknowledgeResponseNodeEndpoint(r, v))
+  r.skipTags()
+  return m
+}
+
+export function writeShareAcknowledgeResponse(w: KafkaWriter, v: number, m: ShareAcknowledgeResponse): void {
+  w.int32(m.throttleTimeMs)
+  w.int16(m.errorCode)
+  w.string(m.errorMessage, true)
+  if (v >= 2) { w.int32(m.acquisitionLockTimeoutMs) }
+  w.array(m.responses, true, (item) => writeShareAcknowledgeResponseShareAcknowledgeTopicResponse(w, v, item))
+  w.array(m.nodeEndpoints, true, (item) => writeShareAcknowledgeResponseNodeEndpoint(w, v, item))
+  w.uvarint(0)
+}
+
+export interface ShareFetchRequestAcknowledgementBatch {
+  /** First offset of batch of records to acknowledge. */
+  firstOffset: number
+  /** Last offset (inclusive) of batch of records to acknowledge. */
+  lastOffset: number
+  /** Array of acknowledge types - 0:Gap,1:Accept,2:Release,3:Reject,4:Renew. */
+  acknowledgeTypes: number[]
+}
+
+export function defaultShareFetchRequestAcknowledgementBatch(): ShareFetchRequestAcknowledgementBatch {
+  return { firstOffset: 0, lastOffset: 0, acknowledgeTypes: [] }
+}
+
+export function readShareFetchRequestAcknowledgementBatch(r: KafkaReader, _v: number): ShareFetchRequestAcknowledgementBatch {
+  const m = defaultShareFetchRequestAcknowledgementBatch()
+  m.firstOffset = r.int64()
+  m.lastOffset = r.int64()
+  m.acknowledgeTypes = r.array(true, () => r.int8())
+  r.skipTags()
+  return m
+}
+
+export function writeShareFetchRequestAcknowledgementBatch(w: KafkaWriter, _v: number, m: ShareFetchRequestAcknowledgementBatch): void {
+  w.int64(m.firstOffset)
+  w.int64(m.lastOffset)
+  w.array(m.acknowledgeTypes, true, (item) => w.int8(item))
+  w.uvarint(0)
+}
+
+export interface ShareFetchRequestFetchPartition {
+  /** The partition index. */
+  partitionIndex: number
+  /** The maximum bytes to fetch from this partition. 0 when only acknowledgement with no fetching is required. See KIP-74 for cases where this limit may not be honored. */
+  partitionMaxBytes: number
+  /** Record batches to acknowledge. */
+  acknowledgementBatches: ShareFetchRequestAcknowledgementBatch[]
+}
+
+export function defaultShareFetchRequestFetchPartition(): ShareFetchRequestFetchPartition {
+  return { partitionIndex: 0, partitionMaxBytes: 0, acknowledgementBatches: [] }
+}
+
+export function readShareFetchRequestFetchPartition(r: KafkaReader, v: number): ShareFetchRequestFetchPartition {
+  const m = defaultShareFetchRequestFetchPartition()
+  m.partitionIndex = r.int32()
+  if (v <= 0) { m.partitionMaxBytes = r.int32() }
+  m.acknowledgementBatches = r.array(true, () => readShareFetchRequestAcknowledgementBatch(r, v))
+  r.skipTags()
+  return m
+}
+
+export function writeShareFetchRequestFetchPartition(w: KafkaWriter, v: number, m: ShareFetchRequestFetchPartition): void {
+  w.int32(m.partitionIndex)
+  if (v <= 0) { w.int32(m.partitionMaxBytes) }
+  w.array(m.acknowledgementBatches, true, (item) => writeShareFetchRequestAcknowledgementBatch(w, v, item))
+  w.uvarint(0)
+}
+
+export interface ShareFetchRequestFetchTopic {
+  /** The unique topic ID. */
+  topicId: string
+  /** The partitions to fetch. */
+  partitions: ShareFetchRequestFetchPartition[]
+}
+
+export function defaultShareFetchRequestFetchTopic(): ShareFetchRequestFetchTopic {
+  return { topicId: zeroUuid, partitions: [] }
+}
+
+export function readShareFetchRequestFetchTopic(r: KafkaReader, v: number): ShareFetchRequestFetchTopic {
+  const m = defaultShareFetchRequestFetchTopic()
+  m.topicId = r.uuid()
+  m.partitions = r.array(true, () => readShareFetchRequestFetchPartition(r, v))
+  r.skipTags()
+  return m
+}
+
+export function writeShareFetchRequestFetchTopic(w: KafkaWriter, v: number, m: ShareFetchRequestFetchTopic): void {
+  w.uuid(m.topicId)
+  w.array(m.partitions, true, (item) => writeShareFetchRequestFetchPartition(w, v, item))
+  w.uvarint(0)
+}
+
+export interface ShareFetchRequestForgottenTopic {
+  /** The unique topic ID. */
+  topicId: string
+  /** The partitions indexes to forget. */
+  partitions: number[]
+}
+
+export function defaultShareFetchRequestForgottenTopic(): ShareFetchRequestForgottenTopic {
+  return { topicId: zeroUuid, partitions: [] }
+}
+
+export function readShareFetchRequestForgottenTopic(r: KafkaReader, _v: number): ShareFetchRequestForgottenTopic {
+  const m = defaultShareFetchRequestForgottenTopic()
+  m.topicId = r.uuid()
+  m.partitions = r.array(true, () => r.int32())
+  r.skipTags()
+  return m
+}
+
+export function writeShareFetchRequestForgottenTopic(w: KafkaWriter, _v: number, m: ShareFetchRequestForgottenTopic): void {
+  w.uuid(m.topicId)
+  w.array(m.partitions, true, (item) => w.int32(item))
+  w.uvarint(0)
+}
+
+export interface ShareFetchRequest {
+  /** The group identifier. */
+  groupId: string | null
+  /** The member ID. */
+  memberId: string | null
+  /** The current share session epoch: 0 to open a share session; -1 to close it; otherwise increments for consecutive requests. */
+  shareSessionEpoch: number
+  /** The maximum time in milliseconds to wait for the response. */
+  maxWaitMs: number
+  /** The minimum bytes to accumulate in the response. */
+  minBytes: number
+  /** The maximum bytes to fetch. See KIP-74 for cases where this limit may not be honored. */
+  maxBytes: number
+  /** The maximum number of records to fetch. This limit can be exceeded for alignment of batch boundaries. */
+  maxRecords: number
+  /** The optimal number of records for batches of acquired records and acknowledgements. */
+  batchSize: number
+  /** The acquire mode to control the fetch behavior - 0:batch-optimized,1:record-limit. */
+  shareAcquireMode: number
+  /** Whether Renew type acknowledgements present in AcknowledgementBatches. */
+  isRenewAck: boolean
+  /** The topics to fetch. */
+  topics: ShareFetchRequestFetchTopic[]
+  /** The partitions to remove from this share session. */
+  forgottenTopicsData: ShareFetchRequestForgottenTopic[]
+}
+
+export function defaultShareFetchRequest(): ShareFetchRequest {
+  return { groupId: null, memberId: '', shareSessionEpoch: 0, maxWaitMs: 0, minBytes: 0, maxBytes: 2147483647, maxRecords: 0, batchSize: 0, shareAcquireMode: 0, isRenewAck: false, topics: [], forgottenTopicsData: [] }
+}
+
+export function readShareFetchRequest(r: KafkaReader, v: number): ShareFetchRequest {
+  const m = defaultShareFetchRequest()
+  m.groupId = r.nullableString(true)
+  m.memberId = r.nullableString(true)
+  m.shareSessionEpoch = r.int32()
+  m.maxWaitMs = r.int32()
+  m.minBytes = r.int32()
+  m.maxBytes = r.int32()
+  m.maxRecords = r.int32()
+  m.batchSize = r.int32()
+  if (v >= 2) { m.shareAcquireMode = r.int8() }
+  if (v >= 2) { m.isRenewAck = r.bool() }
+  m.topics = r.array(true, () => readShareFetchRequestFetchTopic(r, v))
+  m.forgottenTopicsData = r.array(true, () => readShareFetchRequestForgottenTopic(r, v))
+  r.skipTags()
+  return m
+}
+
+export function writeShareFetchRequest(w: KafkaWriter, v: number, m: ShareFetchRequest): void {
+  w.string(m.groupId, true)
+  w.string(m.memberId, true)
+  w.int32(m.shareSessionEpoch)
+  w.int32(m.maxWaitMs)
+  w.int32(m.minBytes)
+  w.int32(m.maxBytes)
+  w.int32(m.maxRecords)
+  w.int32(m.batchSize)
+  if (v >= 2) { w.int8(m.shareAcquireMode) }
+  if (v >= 2) { w.bool(m.isRenewAck) }
+  w.array(m.topics, true, (item) => writeShareFetchRequestFetchTopic(w, v, item))
+  w.array(m.forgottenTopicsData, true, (item) => writeShareFetchRequestForgottenTopic(w, v, item))
+  w.uvarint(0)
+}
+
+export interface ShareFetchResponseLeaderIdAndEpoch {
+  /** The ID of the current leader or -1 if the leader is unknown. */
+  leaderId: number
+  /** The latest known leader epoch. */
+  leaderEpoch: number
+}
+
+export function defaultShareFetchResponseLeaderIdAndEpoch(): ShareFetchResponseLeaderIdAndEpoch {
+  return { leaderId: 0, leaderEpoch: 0 }
+}
+
+export function readShareFetchResponseLeaderIdAndEpoch(r: KafkaReader, _v: number): ShareFetchResponseLeaderIdAndEpoch {
+  const m = defaultShareFetchResponseLeaderIdAndEpoch()
+  m.leaderId = r.int32()
+  m.leaderEpoch = r.int32()
+  r.skipTags()
+  return m
+}
+
+export function writeShareFetchResponseLeaderIdAndEpoch(w: KafkaWriter, _v: number, m: ShareFetchResponseLeaderIdAndEpoch): void {
+  w.int32(m.leaderId)
+  w.int32(m.leaderEpoch)
+  w.uvarint(0)
+}
+
+export interface ShareFetchResponseAcquiredRecords {
+  /** The earliest offset in this batch of acquired records. */
+  firstOffset: number
+  /** The last offset of this batch of acquired records. */
+  lastOffset: number
+  /** The delivery count of this batch of acquired records. */
+  deliveryCount: number
+}
+
+export function defaultShareFetchResponseAcquiredRecords(): ShareFetchResponseAcquiredRecords {
+  return { firstOffset: 0, lastOffset: 0, deliveryCount: 0 }
+}
+
+export function readShareFetchResponseAcquiredRecords(r: KafkaReader, _v: number): ShareFetchResponseAcquiredRecords {
+  const m = defaultShareFetchResponseAcquiredRecords()
+  m.firstOffset = r.int64()
+  m.lastOffset = r.int64()
+  m.deliveryCount = r.int16()
+  r.skipTags()
+  return m
+}
+
+export function writeShareFetchResponseAcquiredRecords(w: KafkaWriter, _v: number, m: ShareFetchResponseAcquiredRecords): void {
+  w.int64(m.firstOffset)
+  w.int64(m.lastOffset)
+  w.int16(m.deliveryCount)
+  w.uvarint(0)
+}
+
+export interface ShareFetchResponsePartitionData {
+  /** The partition index. */
+  partitionIndex: number
+  /** The fetch error code, or 0 if there was no fetch error. */
+  errorCode: number
+  /** The fetch error message, or null if there was no fetch error. */
+  errorMessage: string | null
+  /** The acknowledge error code, or 0 if there was no acknowledge error. */
+  acknowledgeErrorCode: number
+  /** The acknowledge error message, or null if there was no acknowledge error. */
+  acknowledgeErrorMessage: string | null
+  /** The current leader of the partition. */
+  currentLeader: ShareFetchResponseLeaderIdAndEpoch
+  /** The record data. */
+  records: Uint8Array | null
+  /** The acquired records. */
+  acquiredRecords: ShareFetchResponseAcquiredRecords[]
+}
+
+export function defaultShareFetchResponsePartitionData(): ShareFetchResponsePartitionData {
+  return { partitionIndex: 0, errorCode: 0, errorMessage: null, acknowledgeErrorCode: 0, acknowledgeErrorMessage: null, currentLeader: defaultShareFetchResponseLeaderIdAndEpoch(), records: noBytes, acquiredRecords: [] }
+}
+
+export function readShareFetchResponsePartitionData(r: KafkaReader, v: number): ShareFetchResponsePartitionData {
+  const m = defaultShareFetchResponsePartitionData()
+  m.partitionIndex = r.int32()
+  m.errorCode = r.int16()
+  m.errorMessage = r.nullableString(true)
+  m.acknowledgeErrorCode = r.int16()
+  m.acknowledgeErrorMessage = r.nullableString(true)
+  m.currentLeader = readShareFetchResponseLeaderIdAndEpoch(r, v)
+  m.records = (v <= 0 ? r.nullableBytes(true) : r.bytes(true))
+  m.acquiredRecords = r.array(true, () => readShareFetchResponseAcquiredRecords(r, v))
+  r.skipTags()
+  return m
+}
+
+export function writeShareFetchResponsePartitionData(w: KafkaWriter, v: number, m: ShareFetchResponsePartitionData): void {
+  w.int32(m.partitionIndex)
+  w.int16(m.errorCode)
+  w.string(m.errorMessage, true)
+  w.int16(m.acknowledgeErrorCode)
+  w.string(m.acknowledgeErrorMessage, true)
+  writeShareFetchResponseLeaderIdAndEpoch(w, v, m.currentLeader)
+  w.bytes(m.records, true)
+  w.array(m.acquiredRecords, true, (item) => writeShareFetchResponseAcquiredRecords(w, v, item))
+  w.uvarint(0)
+}
+
+export interface ShareFetchResponseShareFetchableTopicResponse {
+  /** The unique topic ID. */
+  topicId: string
+  /** The topic partitions. */
+  partitions: ShareFetchResponsePartitionData[]
+}
+
+export function defaultShareFetchResponseShareFetchableTopicResponse(): ShareFetchResponseShareFetchableTopicResponse {
+  return { topicId: zeroUuid, partitions: [] }
+}
+
+export function readShareFetchResponseShareFetchableTopicResponse(r: KafkaReader, v: number): ShareFetchResponseShareFetchableTopicResponse {
+  const m = defaultShareFetchResponseShareFetchableTopicResponse()
+  m.topicId = r.uuid()
+  m.partitions = r.array(true, () => readShareFetchResponsePartitionData(r, v))
+  r.skipTags()
+  return m
+}
+
+export function writeShareFetchResponseShareFetchableTopicResponse(w: KafkaWriter, v: number, m: ShareFetchResponseShareFetchableTopicResponse): void {
+  w.uuid(m.topicId)
+  w.array(m.partitions, true, (item) => writeShareFetchResponsePartitionData(w, v, item))
+  w.uvarint(0)
+}
+
+export interface ShareFetchResponseNodeEndpoint {
+  /** The ID of the associated node. */
+  nodeId: number
+  /** The node's hostname. */
+  host: string
+  /** The node's port. */
+  port: number
+  /** The rack of the node, or null if it has not been assigned to a rack. */
+  rack: string | null
+}
+
+export function defaultShareFetchResponseNodeEndpoint(): ShareFetchResponseNodeEndpoint {
+  return { nodeId: 0, host: '', port: 0, rack: null }
+}
+
+export function readShareFetchResponseNodeEndpoint(r: KafkaReader, _v: number): ShareFetchResponseNodeEndpoint {
+  const m = defaultShareFetchResponseNodeEndpoint()
+  m.nodeId = r.int32()
+  m.host = r.string(true)
+  m.port = r.int32()
+  m.rack = r.nullableString(true)
+  r.skipTags()
+  return m
+}
+
+export function writeShareFetchResponseNodeEndpoint(w: KafkaWriter, _v: number, m: ShareFetchResponseNodeEndpoint): void {
+  w.int32(m.nodeId)
+  w.string(m.host, true)
+  w.int32(m.port)
+  w.string(m.rack, true)
+  w.uvarint(0)
+}
+
+export interface ShareFetchResponse {
+  /** The duration in milliseconds for which the request was throttled due to a quota violation, or zero if the request did not violate any quota. */
+  throttleTimeMs: number
+  /** The top-level response error code. */
+  errorCode: number
+  /** The top-level error message, or null if there was no error. */
+  errorMessage: string | null
+  /** The time in milliseconds for which the acquired records are locked. */
+  acquisitionLockTimeoutMs: number
+  /** The response topics. */
+  responses: ShareFetchResponseShareFetchableTopicResponse[]
+  /** Endpoints for all current leaders enumerated in PartitionData with error NOT_LEADER_OR_FOLLOWER. */
+  nodeEndpoints: ShareFetchResponseNodeEndpoint[]
+}
+
+export function defaultShareFetchResponse(): ShareFetchResponse {
+  return { throttleTimeMs: 0, errorCode: 0, errorMessage: null, acquisitionLockTimeoutMs: 0, responses: [], nodeEndpoints: [] }
+}
+
+export function readShareFetchResponse(r: KafkaReader, v: number): ShareFetchResponse {
+  const m = defaultShareFetchResponse()
+  m.throttleTimeMs = r.int32()
+  m.errorCode = r.int16()
+  m.errorMessage = r.nullableString(true)
+  m.acquisitionLockTimeoutMs = r.int32()
+  m.responses = r.array(true, () => readShareFetchResponseShareFetchableTopicResponse(r, v))
+  m.nodeEndpoints = r.array(true, () => readShareFetchResponseNodeEndpoint(r, v))
+  r.skipTags()
+  return m
+}
+
+export function writeShareFetchResponse(w: KafkaWriter, v: number, m: ShareFetchResponse): void {
+  w.int32(m.throttleTimeMs)
+  w.int16(m.errorCode)
+  w.string(m.errorMessage, true)
+  w.int32(m.acquisitionLockTimeoutMs)
+  w.array(m.responses, true, (item) => writeShareFetchResponseShareFetchableTopicResponse(w, v, item))
+  w.array(m.nodeEndpoints, true, (item) => writeShareFetchResponseNodeEndpoint(w, v, item))
+  w.uvarint(0)
+}
+
+export interface ShareGroupDescribeRequest {
+  /** The ids of the groups to describe. */
+  groupIds: string[]
+  /** Whether to include authorized operations. */
+  includeAuthorizedOperations: boolean
+}
+
+export function defaultShareGroupDescribeRequest(): ShareGroupDescribeRequest {
+  return { groupIds: [], includeAuthorizedOperations: false }
+}
+
+export function readShareGroupDescribeRequest(r: KafkaReader, _v: number): ShareGroupDescribeRequest {
+  const m = defaultShareGroupDescribeRequest()
+  m.groupIds = r.array(true, () => r.string(true))
+  m.includeAuthorizedOperations = r.bool()
+  r.skipTags()
+  return m
+}
+
+export function writeShareGroupDescribeRequest(w: KafkaWriter, _v: number, m: ShareGroupDescribeRequest): void {
+  w.array(m.groupIds, true, (item) => w.string(item, true))
+  w.bool(m.includeAuthorizedOperations)
+  w.uvarint(0)
+}
+
+export interface ShareGroupDescribeResponseTopicPartitions {
+  /** The topic ID. */
+  topicId: string
+  /** The topic name. */
+  topicName: string
+  /** The partitions. */
+  partitions: number[]
+}
+
+export function defaultShareGroupDescribeResponseTopicPartitions(): ShareGroupDescribeResponseTopicPartitions {
+  return { topicId: zeroUuid, topicName: '', partitions: [] }
+}
+
+export function readShareGroupDescribeResponseTopicPartitions(r: KafkaReader, _v: number): ShareGroupDescribeResponseTopicPartitions {
+  const m = defaultShareGroupDescribeResponseTopicPartitions()
+  m.topicId = r.uuid()
+  m.topicName = r.string(true)
+  m.partitions = r.array(true, () => r.int32())
+  r.skipTags()
+  return m
+}
+
+export function writeShareGroupDescribeResponseTopicPartitions(w: KafkaWriter, _v: number, m: ShareGroupDescribeResponseTopicPartitions): void {
+  w.uuid(m.topicId)
+  w.string(m.topicName, true)
+  w.array(m.partitions, true, (item) => w.int32(item))
+  w.uvarint(0)
+}
+
+export interface ShareGroupDescribeResponseAssignment {
+  /** The assigned topic-partitions to the member. */
+  topicPartitions: ShareGroupDescribeResponseTopicPartitions[]
+}
+
+export function defaultShareGroupDescribeResponseAssignment(): ShareGroupDescribeResponseAssignment {
+  return { topicPartitions: [] }
+}
+
+export function readShareGroupDescribeResponseAssignment(r: KafkaReader, v: number): ShareGroupDescribeResponseAssignment {
+  const m = defaultShareGroupDescribeResponseAssignment()
+  m.topicPartitions = r.array(true, () => readShareGroupDescribeResponseTopicPartitions(r, v))
+  r.skipTags()
+  return m
+}
+
+export function writeShareGroupDescribeResponseAssignment(w: KafkaWriter, v: number, m: ShareGroupDescribeResponseAssignment): void {
+  w.array(m.topicPartitions, true, (item) => writeShareGroupDescribeResponseTopicPartitions(w, v, item))
+  w.uvarint(0)
+}
+
+export interface ShareGroupDescribeResponseMember {
+  /** The member ID. */
+  memberId: string
+  /** The member rack ID. */
+  rackId: string | null
+  /** The current member epoch. */
+  memberEpoch: number
+  /** The client ID. */
+  clientId: string
+  /** The client host. */
+  clientHost: string
+  /** The subscribed topic names. */
+  subscribedTopicNames: string[]
+  /** The current assignment. */
+  assignment: ShareGroupDescribeResponseAssignment
+}
+
+export function defaultShareGroupDescribeResponseMember(): ShareGroupDescribeResponseMember {
+  return { memberId: '', rackId: null, memberEpoch: 0, clientId: '', clientHost: '', subscribedTopicNames: [], assignment: defaultShareGroupDescribeResponseAssignment() }
+}
+
+export function readShareGroupDescribeResponseMember(r: KafkaReader, v: number): ShareGroupDescribeResponseMember {
+  const m = defaultShareGroupDescribeResponseMember()
+  m.memberId = r.string(true)
+  m.rackId = r.nullableString(true)
+  m.memberEpoch = r.int32()
+  m.clientId = r.string(true)
+  m.clientHost = r.string(true)
+  m.subscribedTopicNames = r.array(true, () => r.string(true))
+  m.assignment = readShareGroupDescribeResponseAssignment(r, v)
+  r.skipTags()
+  return m
+}
+
+export function writeShareGroupDescribeResponseMember(w: KafkaWriter, v: number, m: ShareGroupDescribeResponseMember): void {
+  w.string(m.memberId, true)
+  w.string(m.rackId, true)
+  w.int32(m.memberEpoch)
+  w.string(m.clientId, true)
+  w.string(m.clientHost, true)
+  w.array(m.subscribedTopicNames, true, (item) => w.string(item, true))
+  writeShareGroupDescribeResponseAssignment(w, v, m.assignment)
+  w.uvarint(0)
+}
+
+export interface ShareGroupDescribeResponseDescribedGroup {
+  /** The describe error, or 0 if there was no error. */
+  errorCode: number
+  /** The top-level error message, or null if there was no error. */
+  errorMessage: string | null
+  /** The group ID string. */
+  groupId: string
+  /** The group state string, or the empty string. */
+  groupState: string
+  /** The group epoch. */
+  groupEpoch: number
+  /** The assignment epoch. */
+  assignmentEpoch: number
+  /** The selected assignor. */
+  assignorName: string
+  /** The members. */
+  members: ShareGroupDescribeResponseMember[]
+  /** 32-bit bitfield to represent authorized operations for this group. */
+  authorizedOperations: number
+}
+
+export function defaultShareGroupDescribeResponseDescribedGroup(): ShareGroupDescribeResponseDescribedGroup {
+  return { errorCode: 0, errorMessage: null, groupId: '', groupState: '', groupEpoch: 0, assignmentEpoch: 0, assignorName: '', members: [], authorizedOperations: -2147483648 }
+}
+
+export function readShareGroupDescribeResponseDescribedGroup(r: KafkaReader, v: number): ShareGroupDescribeResponseDescribedGroup {
+  const m = defaultShareGroupDescribeResponseDescribedGroup()
+  m.errorCode = r.int16()
+  m.errorMessage = r.nullableString(true)
+  m.groupId = r.string(true)
+  m.groupState = r.string(true)
+  m.groupEpoch = r.int32()
+  m.assignmentEpoch = r.int32()
+  m.assignorName = r.string(true)
+  m.members = r.array(true, () => readShareGroupDescribeResponseMember(r, v))
+  m.authorizedOperations = r.int32()
+  r.skipTags()
+  return m
+}
+
+export function writeShareGroupDescribeResponseDescribedGroup(w: KafkaWriter, v: number, m: ShareGroupDescribeResponseDescribedGroup): void {
+  w.int16(m.errorCode)
+  w.string(m.errorMessage, true)
+  w.string(m.groupId, true)
+  w.string(m.groupState, true)
+  w.int32(m.groupEpoch)
+  w.int32(m.assignmentEpoch)
+  w.string(m.assignorName, true)
+  w.array(m.members, true, (item) => writeShareGroupDescribeResponseMember(w, v, item))
+  w.int32(m.authorizedOperations)
+  w.uvarint(0)
+}
+
+export interface ShareGroupDescribeResponse {
+  /** The duration in milliseconds for which the request was throttled due to a quota violation, or zero if the request did not violate any quota. */
+  throttleTimeMs: number
+  /** Each described group. */
+  groups: ShareGroupDescribeResponseDescribedGroup[]
+}
+
+export function defaultShareGroupDescribeResponse(): ShareGroupDescribeResponse {
+  return { throttleTimeMs: 0, groups: [] }
+}
+
+export function readShareGroupDescribeResponse(r: KafkaReader, v: number): ShareGroupDescribeResponse {
+  const m = defaultShareGroupDescribeResponse()
+  m.throttleTimeMs = r.int32()
+  m.groups = r.array(true, () => readShareGroupDescribeResponseDescribedGroup(r, v))
+  r.skipTags()
+  return m
+}
+
+export function writeShareGroupDescribeResponse(w: KafkaWriter, v: number, m: ShareGroupDescribeResponse): void {
+  w.int32(m.throttleTimeMs)
+  w.array(m.groups, true, (item) => writeShareGroupDescribeResponseDescribedGroup(w, v, item))
+  w.uvarint(0)
+}
+
+export interface ShareGroupHeartbeatRequest {
+  /** The group identifier. */
+  groupId: string
+  /** The member id generated by the consumer. The member id must be kept during the entire lifetime of the consumer process. */
+  memberId: string
+  /** The current member epoch; 0 to join the group; -1 to leave the group. */
+  memberEpoch: number
+  /** null if not provided or if it didn't change since the last heartbeat; the rack ID of consumer otherwise. */
+  rackId: string | null
+  /** null if it didn't change since the last heartbeat; the subscribed topic names otherwise. */
+  subscribedTopicNames: string[] | null
+}
+
+export function defaultShareGroupHeartbeatRequest(): ShareGroupHeartbeatRequest {
+  return { groupId: '', memberId: '', memberEpoch: 0, rackId: null, subscribedTopicNames: null }
+}
+
+export function readShareGroupHeartbeatRequest(r: KafkaReader, _v: number): ShareGroupHeartbeatRequest {
+  const m = defaultShareGroupHeartbeatRequest()
+  m.groupId = r.string(true)
+  m.memberId = r.string(true)
+  m.memberEpoch = r.int32()
+  m.rackId = r.nullableString(true)
+  m.subscribedTopicNames = r.nullableArray(true, () => r.string(true))
+  r.skipTags()
+  return m
+}
+
+export function writeShareGroupHeartbeatRequest(w: KafkaWriter, _v: number, m: ShareGroupHeartbeatRequest): void {
+  w.string(m.groupId, true)
+  w.string(m.memberId, true)
+  w.int32(m.memberEpoch)
+  w.string(m.rackId, true)
+  w.array(m.subscribedTopicNames, true, (item) => w.string(item, true))
+  w.uvarint(0)
+}
+
+export interface ShareGroupHeartbeatResponseTopicPartitions {
+  /** The topic ID. */
+  topicId: string
+  /** The partitions. */
+  partitions: number[]
+}
+
+export function defaultShareGroupHeartbeatResponseTopicPartitions(): ShareGroupHeartbeatResponseTopicPartitions {
+  return { topicId: zeroUuid, partitions: [] }
+}
+
+export function readShareGroupHeartbeatResponseTopicPartitions(r: KafkaReader, _v: number): ShareGroupHeartbeatResponseTopicPartitions {
+  const m = defaultShareGroupHeartbeatResponseTopicPartitions()
+  m.topicId = r.uuid()
+  m.partitions = r.array(true, () => r.int32())
+  r.skipTags()
+  return m
+}
+
+export function writeShareGroupHeartbeatResponseTopicPartitions(w: KafkaWriter, _v: number, m: ShareGroupHeartbeatResponseTopicPartitions): void {
+  w.uuid(m.topicId)
+  w.array(m.partitions, true, (item) => w.int32(item))
+  w.uvarint(0)
+}
+
+export interface ShareGroupHeartbeatResponseAssignment {
+  /** The partitions assigned to the member. */
+  topicPartitions: ShareGroupHeartbeatResponseTopicPartitions[]
+}
+
+export function defaultShareGroupHeartbeatResponseAssignment(): ShareGroupHeartbeatResponseAssignment {
+  return { topicPartitions: [] }
+}
+
+export function readShareGroupHeartbeatResponseAssignment(r: KafkaReader, v: number): ShareGroupHeartbeatResponseAssignment {
+  const m = defaultShareGroupHeartbeatResponseAssignment()
+  m.topicPartitions = r.array(true, () => readShareGroupHeartbeatResponseTopicPartitions(r, v))
+  r.skipTags()
+  return m
+}
+
+export function writeShareGroupHeartbeatResponseAssignment(w: KafkaWriter, v: number, m: ShareGroupHeartbeatResponseAssignment): void {
+  w.array(m.topicPartitions, true, (item) => writeShareGroupHeartbeatResponseTopicPartitions(w, v, item))
+  w.uvarint(0)
+}
+
+export interface ShareGroupHeartbeatResponse {
+  /** The duration in milliseconds for which the request was throttled due to a quota violation, or zero if the request did not violate any quota. */
+  throttleTimeMs: number
+  /** The top-level error code, or 0 if there was no error. */
+  errorCode: number
+  /** The top-level error message, or null if there was no error. */
+  errorMessage: string | null
+  /** The member ID is generated by the consumer and provided by the consumer for all requests. */
+  memberId: string | null
+  /** The member epoch. */
+  memberEpoch: number
+  /** The heartbeat interval in milliseconds. */
+  heartbeatIntervalMs: number
+  /** null if not provided; the assignment otherwise. */
+  assignment: ShareGroupHeartbeatResponseAssignment | null
+}
+
+export function defaultShareGroupHeartbeatResponse(): ShareGroupHeartbeatResponse {
+  return { throttleTimeMs: 0, errorCode: 0, errorMessage: null, memberId: null, memberEpoch: 0, heartbeatIntervalMs: 0, assignment: null }
+}
+
+export function readShareGroupHeartbeatResponse(r: KafkaReader, v: number): ShareGroupHeartbeatResponse {
+  const m = defaultShareGroupHeartbeatResponse()
+  m.throttleTimeMs = r.int32()
+  m.errorCode = r.int16()
+  m.errorMessage = r.nullableString(true)
+  m.memberId = r.nullableString(true)
+  m.memberEpoch = r.int32()
+  m.heartbeatIntervalMs = r.int32()
+  m.assignment = (r.int8() < 0 ? null : readShareGroupHeartbeatResponseAssignment(r, v))
+  r.skipTags()
+  return m
+}
+
+export function writeShareGroupHeartbeatResponse(w: KafkaWriter, v: number, m: ShareGroupHeartbeatResponse): void {
+  w.int32(m.throttleTimeMs)
+  w.int16(m.errorCode)
+  w.string(m.errorMessage, true)
+  w.string(m.memberId, true)
+  w.int32(m.memberEpoch)
+  w.int32(m.heartbeatIntervalMs)
+  if (m.assignment === null) w.int8(-1); else { w.int8(1); writeShareGroupHeartbeatResponseAssignment(w, v, m.assignment) }
+  w.uvarint(0)
+}
+
 export interface SyncGroupRequestAssignment {
   /** The ID of the member to assign. */
   memberId: string
@@ -8356,6 +9805,12 @@ export const alterReplicaLogDirsMessage = {
   read: readAlterReplicaLogDirsRequest, write: writeAlterReplicaLogDirsResponse,
 }
 
+export const alterShareGroupOffsetsMessage = {
+  key: 91, name: 'AlterShareGroupOffsets', low: 0, high: 0,
+  flexibleFrom: 0,
+  read: readAlterShareGroupOffsetsRequest, write: writeAlterShareGroupOffsetsResponse,
+}
+
 export const alterUserScramCredentialsMessage = {
   key: 51, name: 'AlterUserScramCredentials', low: 0, high: 0,
   flexibleFrom: 0,
@@ -8416,6 +9871,12 @@ export const deleteRecordsMessage = {
   read: readDeleteRecordsRequest, write: writeDeleteRecordsResponse,
 }
 
+export const deleteShareGroupOffsetsMessage = {
+  key: 92, name: 'DeleteShareGroupOffsets', low: 0, high: 0,
+  flexibleFrom: 0,
+  read: readDeleteShareGroupOffsetsRequest, write: writeDeleteShareGroupOffsetsResponse,
+}
+
 export const deleteTopicsMessage = {
   key: 20, name: 'DeleteTopics', low: 1, high: 6,
   flexibleFrom: 4,
@@ -8468,6 +9929,12 @@ export const describeQuorumMessage = {
   key: 55, name: 'DescribeQuorum', low: 0, high: 2,
   flexibleFrom: 0,
   read: readDescribeQuorumRequest, write: writeDescribeQuorumResponse,
+}
+
+export const describeShareGroupOffsetsMessage = {
+  key: 90, name: 'DescribeShareGroupOffsets', low: 0, high: 1,
+  flexibleFrom: 0,
+  read: readDescribeShareGroupOffsetsRequest, write: writeDescribeShareGroupOffsetsResponse,
 }
 
 export const describeTopicPartitionsMessage = {
@@ -8618,6 +10085,30 @@ export const saslHandshakeMessage = {
   key: 17, name: 'SaslHandshake', low: 0, high: 1,
   flexibleFrom: Infinity,
   read: readSaslHandshakeRequest, write: writeSaslHandshakeResponse,
+}
+
+export const shareAcknowledgeMessage = {
+  key: 79, name: 'ShareAcknowledge', low: 1, high: 2,
+  flexibleFrom: 0,
+  read: readShareAcknowledgeRequest, write: writeShareAcknowledgeResponse,
+}
+
+export const shareFetchMessage = {
+  key: 78, name: 'ShareFetch', low: 1, high: 2,
+  flexibleFrom: 0,
+  read: readShareFetchRequest, write: writeShareFetchResponse,
+}
+
+export const shareGroupDescribeMessage = {
+  key: 77, name: 'ShareGroupDescribe', low: 1, high: 1,
+  flexibleFrom: 0,
+  read: readShareGroupDescribeRequest, write: writeShareGroupDescribeResponse,
+}
+
+export const shareGroupHeartbeatMessage = {
+  key: 76, name: 'ShareGroupHeartbeat', low: 1, high: 1,
+  flexibleFrom: 0,
+  read: readShareGroupHeartbeatRequest, write: writeShareGroupHeartbeatResponse,
 }
 
 export const syncGroupMessage = {
