@@ -13,6 +13,10 @@ export type ConfigValue = string | number | boolean
 export interface TopicConfigs {
   /** What happens to old records: 'delete', 'compact' or 'compact,delete'. */
   readonly 'cleanup.policy'?: ConfigValue | null | undefined
+  /** How long a queue's job may be delayed, up to 366 days. It can't return to 0. */
+  readonly 'delay.max.ms'?: ConfigValue | null | undefined
+  /** Whether any queue may write its dead letters to this topic. */
+  readonly 'errors.deadletterqueue.group.enable'?: ConfigValue | null | undefined
   /** With compaction: how long tombstones stay. */
   readonly 'delete.retention.ms'?: ConfigValue | null | undefined
   /** With compaction: the maximum age at which a record is compacted. */

@@ -18,8 +18,13 @@ export const topicConfigTable = {
     'With archiveUrl: whether the topic is in backups and in the standby region. Kafka has no such setting.', false),
   'cleanup.policy': choiceRow('delete', ['delete', 'compact', 'compact,delete', 'delete,compact'],
     'What happens to old records: retention deletes them, compaction keeps the latest of each key, or both.', false),
+  'delay.max.ms': integerRow(0, 0, 366 * dayMs, 'ms',
+    'How long a job may be delayed: queues deliver a record with the header streambus-delay at its timestamp. 0: no '
+    + 'delays. Once set, it can\'t return to 0. Kafka has no such setting.', false),
   'delete.retention.ms': integerRow(dayMs, -1, most, 'ms',
     'With compaction: how long a tombstone stays after the values that it deletes are gone. -1: for ever.', false),
+  'errors.deadletterqueue.group.enable': choiceRow('false', ['false', 'true'],
+    'Whether any queue may write its dead letters to this topic, without the right to write to it.', false),
   'flush': choiceRow('commit', ['commit', 'interval', 'os'],
     'When records are synced to disk: before they are acknowledged (commit), every flush.ms (interval), or within a '
     + 'minute (os). Kafka has no such setting.', false),
@@ -98,7 +103,10 @@ export interface TopicConfig {
   /** Always false while the topic takes copies, because copied records keep their timestamps. */
   readonly hasAppendTimes: boolean
   readonly timestampBeforeMaxMs: number
+  /** The larger of `message.timestamp.after.max.ms` and `delay.max.ms`. */
   readonly timestampAfterMaxMs: number
+  /** Timestamps may be due times, so they don't show when a record was written. */
+  readonly hasDelays: boolean
   /** A migrating topic accepts only copied batches and removes nothing by itself: the source decides what is kept. */
   readonly isMigrating: boolean
   /** For the brokers' disks. Both are -1 where `cleanup.policy` lacks `delete`. */
@@ -216,6 +224,22 @@ export function isTiered(entries: Readonly<Record<string, string>>): boolean {
   return isOn(entries['remote.storage.enable'])
 }
 
+export function hasDelays(entries: Readonly<Record<string, string>>): boolean {
+  return Number(entries['delay.max.ms']) > 0
+}
+
+/** `all` has the effective entries. */
+export function timestampAfterMaxMsOf(all: Readonly<Record<string, string>>): number {
+  return Math.max(Number(all['message.timestamp.after.max.ms']), Number(all['delay.max.ms']))
+}
+
+const queueSettings: readonly TopicConfigKey[] = ['delay.max.ms', 'errors.deadletterqueue.group.enable']
+
+/** Returns the name of an entry that releases without queues don't know, whatever its value. */
+export function queueSettingIn(entries: Readonly<Record<string, string>>): string | undefined {
+  return queueSettings.find((name) => (entries[name] ?? '') !== '')
+}
+
 export function isBackedUp(entries: Readonly<Record<string, string>>): boolean {
   return entries['backup.enable'] !== 'false'
 }
@@ -249,7 +273,8 @@ export function topicConfigOf(
     maxMessageBytes: number('max.message.bytes'),
     hasAppendTimes: all['message.timestamp.type'] === 'LogAppendTime' && !takesCopies,
     timestampBeforeMaxMs: number('message.timestamp.before.max.ms'),
-    timestampAfterMaxMs: number('message.timestamp.after.max.ms'),
+    timestampAfterMaxMs: timestampAfterMaxMsOf(all),
+    hasDelays: hasDelays(entries),
     retentionBytes: local('retention.bytes'),
     retentionMs: local('retention.ms'),
     totalRetentionBytes: total('retention.bytes'),

@@ -3,7 +3,7 @@
  * decreases, so the broker that proposes a command can decide.
  * Runs on: main. Touches: nothing.
  */
-import { effectiveTopicConfig, isTiered } from '#core/base/config/topic-config.js'
+import { effectiveTopicConfig, isTiered, queueSettingIn } from '#core/base/config/topic-config.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { MetadataCommand } from './metadata-command.js'
 import type { MetadataImage } from './metadata-image.js'
@@ -24,7 +24,7 @@ const settingsOfLevel1 = new Set([
   'segment.ms',
 ])
 
-const releaseOfLevel = { 2: '0.8', 3: '0.9', 4: '0.10', 5: '0.14', 6: '0.16', 7: '0.18' }
+const releaseOfLevel = { 2: '0.8', 3: '0.9', 4: '0.10', 5: '0.14', 6: '0.16', 7: '0.18', 8: '0.25' }
 
 export function hasTransactions({ cluster }: MetadataImage): boolean {
   return cluster === undefined || cluster.featureLevel >= 3
@@ -40,6 +40,10 @@ export function mayArchive({ cluster }: MetadataImage): boolean {
 
 export function hasLevel6({ cluster }: MetadataImage): boolean {
   return cluster === undefined || cluster.featureLevel >= 6
+}
+
+export function hasLevel8({ cluster }: MetadataImage): boolean {
+  return cluster === undefined || cluster.featureLevel >= 8
 }
 
 export function requireLevel2(image: MetadataImage, what: string): void {
@@ -70,12 +74,21 @@ export function inKnownSpelling(image: MetadataImage, command: MetadataCommand):
   return { ...command, configs: { ...command.configs, 'cleanup.policy': 'compact,delete' } }
 }
 
+/** Older releases don't check settings when they replay a command, so these need a version that stops them. */
+export function inRequiredVersion(command: MetadataCommand): MetadataCommand {
+  if (command.type !== 'createTopic' && command.type !== 'alterTopicConfig') return command
+  return queueSettingIn(command.configs) === undefined ? command : { ...command, version: 3 }
+}
+
 export function checkFeatureLevel(image: MetadataImage, command: MetadataCommand): void {
   if (command.type === 'addPartitions') requireLevel2(image, 'adding partitions')
   if ('assignment' in command || 'assignments' in command) requireLevel(image, 4, 'assigning partitions to brokers')
   if (command.type === 'noteArchive' || command.type === 'markTopic') requireLevel(image, 5, 'the archive')
   if (command.type === 'changeRows') requireLevel(image, 6, 'storing users, ACLs, quotas or settings')
+  if (command.type === 'useQueues') requireLevel(image, 8, 'a queue')
   if (!('configs' in command)) return
+  const queueSetting = queueSettingIn(command.configs)
+  if (queueSetting !== undefined) requireLevel(image, 8, `topic configuration ${queueSetting}`)
   if ('backup.enable' in command.configs || isTiered(command.configs)) requireLevel(image, 5, 'the archive')
   if ('schema.validation' in command.configs) requireLevel(image, 7, 'checking schemas')
   if ('migrating' in command.configs) requireLevel(image, 3, 'a migration')

@@ -82,3 +82,8 @@ export function internalTopicRefusal(message: string, options: { readonly remedy
 export function hasRegistry(image: MetadataImage): boolean {
   return image.topicByName(schemasTopicName)?.isInternal === true
 }
+
+/** Whether a queue was ever created. See the command `useQueues`. */
+export function hasQueues(image: Pick<MetadataImage, 'topicByName'>): boolean {
+  return image.topicByName('__consumer_offsets')?.hasQueues === true
+}

@@ -8,9 +8,11 @@
  * row [partitionId, leader, leaderEpoch, replicas, isr] whose index is the partition number. Format 2 has internal
  * topics. An image without them is written as format 1, which releases up to 0.5 read. Format 3 is for clusters: a row
  * may have a sixth field. Format 4 is written once the archive has left anything in the image, and format 5 once it
- * has had a user, an ACL, a quota or a setting.
+ * has had a user, an ACL, a quota or a setting. Format 6 is for an image with queues, or with a topic's setting for
+ * them.
  */
 import type { Uuid } from '#core/base/bytes/uuid.js'
+import { queueSettingIn } from '#core/base/config/topic-config.js'
 import type { ClusterImage, PartitionMove } from '../placement/cluster-image.js'
 import { assert } from '#core/base/errors/assert.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
@@ -18,7 +20,8 @@ import type { ArchiveImage, TopicArchive } from './archive-image.js'
 import type { MetadataChange } from './metadata-change.js'
 import { type EncodedRows, RowTables } from './row-tables.js'
 
-export const imageFormat = 5
+export const imageFormat = 6
+const formatWithoutQueues = 5
 const formatWithoutRows = 4
 const formatWithoutArchive = 3
 const formatWithoutCluster = 2
@@ -84,6 +87,8 @@ export interface TopicImage {
   /** The number of copies that an operator last asked for. The planner moves partitions until they have it. */
   readonly wantedFactor?: number
   readonly archive?: TopicArchive
+  /** Only on `__consumer_offsets`: it may hold the records of queues. */
+  readonly hasQueues?: boolean
 }
 
 export interface DeletedTopic {
@@ -220,8 +225,9 @@ export class MetadataImage implements ImageContent {
     const hasArchive = this.archive !== undefined || topics.some(({ archive }) => archive !== undefined)
     const olderFormat = hasArchive ? formatWithoutRows : this.cluster === undefined ? formatAlone : formatWithoutArchive
     const rows = this.rows.encode()
+    const usesQueues = topics.some(({ hasQueues, configs }) => hasQueues || queueSettingIn(configs) !== undefined)
     const encoded: EncodedImage = {
-      format: rows === undefined ? olderFormat : imageFormat,
+      format: usesQueues ? imageFormat : rows === undefined ? olderFormat : formatWithoutQueues,
       version: this.version,
       clusterId: this.clusterId,
       nextPartitionId: this.nextPartitionId,
@@ -335,7 +341,7 @@ export class MetadataImage implements ImageContent {
 }
 
 export function encodeTopic(topic: TopicImage): EncodedTopic {
-  const { topicId, name, configs, partitions, isInternal, wantedFactor, archive } = topic
+  const { topicId, name, configs, partitions, isInternal, wantedFactor, archive, hasQueues } = topic
   const rows = partitions.map((partition): PartitionRow => {
     const { partitionId, leader, leaderEpoch, replicas, isr, setId, move, isLost, assigned, wanted } = partition
     const row = [partitionId, leader, leaderEpoch, replicas, isr] as const
@@ -350,6 +356,7 @@ export function encodeTopic(topic: TopicImage): EncodedTopic {
     ...markOf(isInternal),
     ...wishOf(wantedFactor),
     ...(archive && { archive }),
+    ...(hasQueues && { hasQueues }),
   }
 }
 
@@ -363,7 +370,7 @@ function wishOf(wantedFactor: number | undefined): { wantedFactor?: number } {
 }
 
 export function decodeTopic(topic: EncodedTopic): TopicImage {
-  const { topicId, name, configs, partitions: rows, isInternal, wantedFactor, archive } = topic
+  const { topicId, name, configs, partitions: rows, isInternal, wantedFactor, archive, hasQueues } = topic
   const partitions = rows.map(([partitionId, leader, leaderEpoch, replicas, isr, home], partition) => ({
     partition,
     partitionId,
@@ -381,6 +388,7 @@ export function decodeTopic(topic: EncodedTopic): TopicImage {
     ...markOf(isInternal),
     ...wishOf(wantedFactor),
     ...(archive && { archive }),
+    ...(hasQueues && { hasQueues }),
   }
 }
 

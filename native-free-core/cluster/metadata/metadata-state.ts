@@ -8,6 +8,7 @@ import { whyNotAssignable } from '../placement/assignments.js'
 import { checkTopicCopies, checkCopies } from '../placement/copy-rules.js'
 import { type NewPartitions, placeTopic } from '../placement/place-topic.js'
 import { checkCompactionLags, isTiered } from '#core/base/config/topic-config.js'
+import { checkDelays } from '#core/base/config/topic-delays.js'
 import { checkTopicKind } from '#core/base/config/topic-kind.js'
 import { checkTiering } from '#core/base/config/topic-tiering.js'
 import { assert } from '#core/base/errors/assert.js'
@@ -121,6 +122,8 @@ export class MetadataState {
         return this.allocateProducerIds(command, index)
       case 'forgetDeletedTopics':
         return this.forgetDeletedTopics(command, index)
+      case 'useQueues':
+        return this.useQueues(index)
       case 'changePlacement':
       case 'drainBroker':
       case 'endDrain':
@@ -148,6 +151,7 @@ export class MetadataState {
     }
     const { partitions, ...placed } = this.newPartitions(name, command, index)
     checkTopicKind(name, configs)
+    checkDelays(name, configs)
     checkTiering(name, configs)
     checkCopies(command, this.image.cluster === undefined ? 1 : command.replicationFactor)
     checkCompactionLags(configs)
@@ -228,6 +232,7 @@ export class MetadataState {
     const merged = Object.entries({ ...topic.configs, ...command.configs }).filter(([, text]) => text !== '')
     const configs = Object.fromEntries(merged)
     checkTopicKind(topic.name, configs, topic.configs)
+    checkDelays(topic.name, configs, topic.configs)
     // A standby follows a change that its primary has checked.
     checkTiering(topic.name, configs, command.archiveRevision === undefined ? topic.configs : configs)
     checkCompactionLags(configs)
@@ -250,6 +255,14 @@ export class MetadataState {
       throw new StreamBusError('UNKNOWN_TOPIC_ID', `${type}: there is no topic with the id ${topicId}${called}`)
     }
     throw missingTopic(name ?? '', `${type}: there is no topic ${name ?? ''}`)
+  }
+
+  private useQueues(index: number): CommandValue {
+    const name = '__consumer_offsets'
+    const topic = this.image.topicByName(name)
+    if (topic?.isInternal !== true) throw missingTopic(name, `useQueues: the broker has no topic ${name} yet`)
+    if (topic.hasQueues !== true) this.change(index, { topic: { ...topic, hasQueues: true } })
+    return { topicId: topic.topicId, name }
   }
 
   private allocateProducerIds({ brokerId, count }: AllocateProducerIds, index: number): CommandValue {

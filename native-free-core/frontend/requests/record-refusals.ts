@@ -2,7 +2,7 @@
  * Explains why a record was refused, in words that hold for that record without its batch.
  * Runs on: front-end threads. Touches: nothing.
  */
-import { effectiveTopicConfig, isMigrating } from '#core/base/config/topic-config.js'
+import { effectiveTopicConfig, hasDelays, isMigrating, timestampAfterMaxMsOf } from '#core/base/config/topic-config.js'
 import type { RefusedRecord } from '#core/base/errors/batch-refusal-error.js'
 import { errorTable } from '#core/base/errors/error-table.js'
 import type { TopicImage } from '#core/cluster/metadata/metadata-image.js'
@@ -28,7 +28,7 @@ export function timeLimitsOf({ configs }: TopicImage): TimeLimits | undefined {
       ? undefined
       : {
           timestampBeforeMaxMs: Number(all['message.timestamp.before.max.ms']),
-          timestampAfterMaxMs: Number(all['message.timestamp.after.max.ms']),
+          timestampAfterMaxMs: timestampAfterMaxMsOf(all),
         }
   limitsByConfigs.set(configs, limits)
   return limits
@@ -52,6 +52,7 @@ export function refusedRecordsOf(
   )
   // The shard reports one of the timestamps, without saying whose it is.
   const value = indexes.length === 1 ? ` ${detail}` : ''
-  const late = `the record's timestamp${value} is more than ${ways.join(' or ')} the broker's clock`
+  const advice = hasDelays(topic!.configs) ? '; a longer delay needs a larger delay.max.ms on the topic' : ''
+  const late = `the record's timestamp${value} is more than ${ways.join(' or ')} the broker's clock${advice}`
   return indexes.map((index) => ({ index, message: late }))
 }

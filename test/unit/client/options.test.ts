@@ -158,6 +158,8 @@ describe('options of the client', () => {
       'remote.log.copy.disable': 'false',
       'remote.log.delete.on.disable': 'false',
       'cleanup.policy': 'delete',
+      'delay.max.ms': 1,
+      'errors.deadletterqueue.group.enable': 'false',
       'delete.retention.ms': 1,
       'max.compaction.lag.ms': 1,
       'min.compaction.lag.ms': 1,

@@ -67,8 +67,8 @@ describe('metadata image', () => {
   })
 
   it('refuses a newer format, other JSON, and what is no JSON', () => {
-    expect(() => MetadataImage.parse(bytesOf({ format: 6 })))
-      .to.throw(/format 6/)
+    expect(() => MetadataImage.parse(bytesOf({ format: 7 })))
+      .to.throw(/format 7/)
       .with.property('name', 'DATA_FORMAT_TOO_NEW')
     expect(() => MetadataImage.parse(bytesOf({ format: 1 }))).to.throw(/not a metadata image/)
     expect(() => MetadataImage.parse(bytesOf(null))).to.throw(/not a metadata image/)
