@@ -13,6 +13,7 @@ import { markOf } from '../shared/key-runs/entry.js'
 import type { RunCache } from '../shared/key-runs/run-cache.js'
 import { brokerAccount } from '#core/frontend/fair/account.js'
 import { DamagedRun } from '../shared/key-runs/run.js'
+import { DelayedRecords } from './due-index.js'
 import { KeyedRecords } from './keyed-records.js'
 import type { Logs } from './logs.js'
 import { PartitionIndex } from './partition-index.js'
@@ -134,7 +135,9 @@ export class Indexer {
   }
 
   private covers(offset: number): boolean {
-    return this.index !== undefined && this.index.endOffset >= Math.max(offset, this.readyOffset)
+    // No later record changes a due time, so a part of that index is as good as the whole.
+    const readyOffset = this.partition.mode === 'due' ? 0 : this.readyOffset
+    return this.index !== undefined && this.index.endOffset >= Math.max(offset, readyOffset)
   }
 
   private stillBuilding(offset: number): StreamBusError {
@@ -219,7 +222,7 @@ export class Indexer {
 
   private add(index: PartitionIndex, batch: RecordBatchView): void {
     const { crc } = batch
-    const records = new KeyedRecords(batch)
+    const records = this.partition.mode === 'due' ? new DelayedRecords(batch) : new KeyedRecords(batch)
     // Compaction has removed records in favour of later ones. Until those are read, their keys seem to have no value.
     if (batch.baseOffset > index.endOffset || batch.recordCount <= batch.lastOffsetDelta) {
       this.readyOffset = Math.max(this.readyOffset, this.highWatermark)

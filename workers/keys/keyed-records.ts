@@ -45,9 +45,13 @@ export class KeyedRecords extends RecordReader {
     return this.next()
   }
 
+  protected isIndexed(): boolean {
+    return this.keyStart >= 0
+  }
+
   override next(): boolean {
     try {
-      while (this.buffer !== undefined && super.next()) if (this.keyStart >= 0) return true
+      while (this.buffer !== undefined && super.next()) if (this.isIndexed()) return true
     } catch {
       // The producer sent a malformed batch. No consumer can read it either, and it must not stop the index.
       this.buffer = undefined

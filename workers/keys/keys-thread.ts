@@ -7,6 +7,7 @@ import { encodeUtf8 } from '#core/base/bytes/utf8.js'
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { EventLoop } from '#core/frontend/event-loop.js'
+import { noIndex } from '#core/frontend/keys/key-index.js'
 import { decodeQuery, encodeAnswer, type KeyAnswer, type KeyQuery } from '#core/frontend/keys/key-query.js'
 import type { FromKeys, IndexedPartition, ToKeys } from '#core/frontend/workers/key-messages.js'
 import type { MetricsWriter } from '#core/threads/metrics/shared-metrics.js'
@@ -117,6 +118,9 @@ export class KeysThread {
   }
 
   private async runOnce(indexer: Indexer, runningQuery: RunningQuery, query: KeyQuery): Promise<KeyAnswer> {
+    const { mode, topic } = indexer.partition
+    if (query.kind === 'due') return this.queries.due(indexer, runningQuery, query)
+    if (mode === 'due') throw noIndex(topic)
     if (query.kind === 'change') return this.queries.change(indexer, runningQuery, query)
     if (query.kind !== 'write') return this.queries.read(indexer, runningQuery, query)
     return { ...emptyAnswer, offset: await writeIfExpected(this.context, this.queries, indexer, runningQuery, query) }

@@ -7,7 +7,7 @@
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { IndexedPartition } from '#core/frontend/workers/key-messages.js'
-import { isTombstone, markOf, offsetOf, type SortedEntries } from '../shared/key-runs/entry.js'
+import { type EntryCursor, isTombstone, markOf, offsetOf, type SortedEntries } from '../shared/key-runs/entry.js'
 import { MemoryRun } from '../shared/key-runs/memory-run.js'
 import { MergedEntries } from '../shared/key-runs/merge.js'
 import type { RunCache } from '../shared/key-runs/run-cache.js'
@@ -35,7 +35,7 @@ export class PartitionIndex {
     this.partition = partition
     this.runs = runs
     this.endOffset = this.storedOffset = runs.at(-1)?.endOffset ?? logStartOffset
-    this.memory = new MemoryRun(partition.mode)
+    this.memory = this.newMemory()
   }
 
   add(name: string, mark: number, batchCrc: number): void {
@@ -78,6 +78,12 @@ export class PartitionIndex {
     }
   }
 
+  /** All entries from the name `first` on, except those of runs below `floorOffset`. Valid until the index changes. */
+  entriesFrom(first: string, floorOffset: number): EntryCursor {
+    const runs = this.runs.filter(({ endOffset }) => endOffset > floorOffset)
+    return new MergedEntries([...runs.map(({ run }) => run.cursorFrom(first)), this.memory.cursor(first)])
+  }
+
   /** Writes the in-memory entries to a new run. */
   store(reserveBytes: number): void {
     const { storedOffset: startOffset, endOffset, lastBatchCrc } = this
@@ -91,7 +97,7 @@ export class PartitionIndex {
     } finally {
       writer.discard()
     }
-    this.memory = new MemoryRun(this.partition.mode)
+    this.memory = this.newMemory()
     this.storedOffset = endOffset
   }
 
@@ -111,6 +117,10 @@ export class PartitionIndex {
   close(): void {
     for (const { run } of this.runs) run.close()
     this.merging?.return(undefined)
+  }
+
+  private newMemory(): MemoryRun {
+    return new MemoryRun(this.partition.mode === 'latest' ? 'latest' : 'all')
   }
 
   private requireFree(sizeBytes: number): void {
@@ -134,7 +144,7 @@ export class PartitionIndex {
       for (let count = 1; entries.next(); count++) {
         const { name, mark } = entries
         // A tombstone is needed as long as an older run may have a value for it to hide.
-        const isNeeded = this.partition.mode === 'all' || (entries.isLatest && (first > 0 || !isTombstone(mark)))
+        const isNeeded = this.partition.mode !== 'latest' || (entries.isLatest && (first > 0 || !isTombstone(mark)))
         if (isNeeded && offsetOf(mark) >= logStartOffset) writer.add(name, mark)
         if (count % entriesPerStep === 0) yield
       }

@@ -7,9 +7,11 @@ import type { Account } from '#core/frontend/fair/account.js'
 import { AsyncGate } from '#core/frontend/shards/async-gate.js'
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { dueQueryOf, encodeDuePage } from '#core/frontend/keys/due-query.js'
 import { type KeyAnswer, type KeyQuery, noBytes } from '#core/frontend/keys/key-query.js'
 import { RecordBatchView } from '#core/storage/log/record-batch.js'
 import { bufferOf, isTombstone, markOf, nameOfKey, offsetOf } from '../shared/key-runs/entry.js'
+import { walkDue } from './due-index.js'
 import type { Indexer } from './indexer.js'
 import type { Logs } from './logs.js'
 import type { PartitionIndex } from './partition-index.js'
@@ -80,6 +82,17 @@ export class Queries {
       return mayHaveChanged ? undefined : indexer.nextChange(runningQuery, name, waitMs)
     })
     return emptyAnswer
+  }
+
+  async due(indexer: Indexer, runningQuery: RunningQuery, query: KeyQuery): Promise<KeyAnswer> {
+    const { mode, topic } = indexer.partition
+    if (mode !== 'due') throw new StreamBusError('KEY_INDEX_OFF', `topic ${topic} has no delay.max.ms`)
+    const wanted = dueQueryOf(query)
+    await this.logs.turns.turn(runningQuery.account, 'keys')
+    const page = await indexer.search(runningQuery, wanted.belowOffset, (index) =>
+      walkDue(index, { ...wanted, floorOffset: Math.max(wanted.floorOffset, indexer.logStartOffset) }),
+    )
+    return { ...emptyAnswer, batches: encodeDuePage(page) }
   }
 
   private async find(indexer: Indexer, runningQuery: RunningQuery, query: KeyQuery): Promise<KeyAnswer> {

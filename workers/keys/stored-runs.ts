@@ -24,6 +24,8 @@ export interface StoredRun extends Coverage {
   readonly run: Run
 }
 
+/** A mode's position is its number in a run's note. */
+const modes: readonly IndexedPartition['mode'][] = ['latest', 'all', 'due']
 const noteBytes = 25
 const crcAt = 21
 
@@ -34,7 +36,7 @@ export function pathOf({ folder }: IndexedPartition, { startOffset, endOffset }:
 export function noteOf({ partitionId, mode }: IndexedPartition, coverage: Coverage): Buffer {
   const note = Buffer.alloc(noteBytes)
   note.writeUInt32BE(partitionId, 0)
-  note.writeUInt8(mode === 'all' ? 1 : 0, 4)
+  note.writeUInt8(modes.indexOf(mode), 4)
   note.writeDoubleBE(coverage.startOffset, 5)
   note.writeDoubleBE(coverage.endOffset, 13)
   note.writeUInt32BE(coverage.lastBatchCrc, crcAt)

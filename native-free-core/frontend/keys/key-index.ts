@@ -11,6 +11,7 @@ import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { FrontEndServices } from '../front-end-services.js'
 import { brokerSender, type Sender } from '../shards/sender.js'
 import { forEachBatch, type RecordHeader, RecordReader } from '#core/storage/log/record-batch.js'
+import { decodeDuePage, type DuePage, type DueQuery, encodeDueQuery } from './due-query.js'
 import { decodeAnswer, encodeQuery, type KeyAnswer, type KeyQuery, noBytes } from './key-query.js'
 
 /** `bytes` is an encoded KeyAnswer if the code is 0, and otherwise the error's message or empty. */
@@ -110,6 +111,14 @@ export class KeyIndex {
    */
   async write(partitionId: number, batch: Uint8Array, expectedOffset: number): Promise<number> {
     return (await this.ask(partitionId, encodeQuery({ kind: 'write', key: batch, expectedOffset })).answer).offset
+  }
+
+  /**
+   * Walks the committed, delayed records of a topic with `delay.max.ms` in the order of their due times, once the index
+   * covers `belowOffset`. A page may end early, even empty. Records without a timestamp aren't in the index.
+   */
+  async due(partitionId: number, query: DueQuery): Promise<DuePage> {
+    return decodeDuePage((await this.ask(partitionId, encodeDueQuery(query)).answer).batches)
   }
 
   private async range(partitionId: number, query: Uint8Array): Promise<KeyRange> {

@@ -8,7 +8,7 @@ import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 
 /** A kind's position is its number on the wire. See KeyIndex for what each does. */
-const kinds = ['latest', 'list', 'records', 'batches', 'change', 'write'] as const
+const kinds = ['latest', 'list', 'records', 'batches', 'change', 'write', 'due'] as const
 
 /** What a write may expect of a key, besides the offset of its current value. */
 export const Expected = { anything: -1, noValue: -2, anyValue: -3 } as const

@@ -15,7 +15,8 @@ export interface IndexedPartition {
   /** TOPIC-PARTITION. */
   readonly name: string
   readonly folder: string
-  readonly mode: 'latest' | 'all'
+  /** `due` indexes the due times of delayed records instead of keys. */
+  readonly mode: 'latest' | 'all' | 'due'
   /** Changes whenever this broker's copy may have been replaced by another. */
   readonly copy: string
 }

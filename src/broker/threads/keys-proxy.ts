@@ -6,7 +6,7 @@
 import { encodeUtf8 } from '#core/base/bytes/utf8.js'
 import { type Holder, replicaRoleOf, memberOf } from '#core/cluster/placement/replica-role.js'
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
-import { keyIndexModeOf } from '#core/base/config/topic-config.js'
+import { hasDelays, keyIndexModeOf } from '#core/base/config/topic-config.js'
 import { errorTable } from '#core/base/errors/error-table.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { maxMessageBytesOf } from '#core/frontend/requests/batch-size.js'
@@ -39,6 +39,10 @@ const queryOverheadBytes = 1024
 /** Batches changes, so that all topics aren't scanned after each one. Queries don't wait for this delay. */
 const reviewDelayMs = 100
 const restartDelayMs = 1000
+
+function modeOf({ configs }: TopicImage): IndexedPartition['mode'] | 'none' {
+  return hasDelays(configs) ? 'due' : keyIndexModeOf(configs)
+}
 
 export class KeysProxy implements KeyTarget {
   private readonly options: KeysProxyOptions
@@ -104,7 +108,7 @@ export class KeysProxy implements KeyTarget {
     if (topic === undefined) return new StreamBusError('UNKNOWN_TOPIC_ID', `there is no partition id ${partitionId}`)
     if (topic.archive?.state === 'restoring')
       return new StreamBusError('TOPIC_RESTORING', `${topic.name} is being restored`)
-    return keyIndexModeOf(topic.configs) === 'none'
+    return modeOf(topic) === 'none'
       ? noIndex(topic.name)
       : new StreamBusError('NOT_LEADER_OR_FOLLOWER', `this broker has no copy of partition id ${partitionId}`)
   }
@@ -122,7 +126,7 @@ export class KeysProxy implements KeyTarget {
       this.indexed.delete(partitionId)
       this.post({ kind: 'close', partitionId, code: this.whyNotIndexed(partitionId).code })
     }
-    for (const topic of image.topics) if (keyIndexModeOf(topic.configs) !== 'none') this.index(topic)
+    for (const topic of image.topics) if (modeOf(topic) !== 'none') this.index(topic)
   }
 
   private index(topic: TopicImage): void {
@@ -141,7 +145,7 @@ export class KeysProxy implements KeyTarget {
   private wantedFor(place: PartitionPlace): IndexedPartition | undefined {
     const { holder, dataFolder } = this.options
     const image = this.options.image()
-    const mode = keyIndexModeOf(place.topic.configs)
+    const mode = modeOf(place.topic)
     const holding = replicaRoleOf(image, place, holder)
     if (place.topic.archive?.state === 'restoring') return undefined
     if (mode === 'none' || holding === 'none' || holding === 'incoming') return undefined

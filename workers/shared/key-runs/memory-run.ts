@@ -52,11 +52,11 @@ export class MemoryRun implements SortedEntries {
     return marks[countBelow(marks.length, (index) => marks[index]! < mark) - 1]
   }
 
-  /** Valid until the next `add`. */
-  cursor(): EntryCursor {
+  /** Begins at the name `first`. Valid until the next `add`. */
+  cursor(first = ''): EntryCursor {
     const names = this.sortedNames()
     let marks: readonly number[] = []
-    let nameIndex = 0
+    let nameIndex = countBelow(names.length, (index) => names[index]! < first)
     let markIndex = 0
     const next = (): boolean => {
       if (markIndex === marks.length) {

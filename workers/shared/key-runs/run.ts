@@ -21,6 +21,7 @@ type Entry = Omit<EntryCursor, 'next'>
 
 /** A block is decoded and cached after this many searches in a row, because more will probably follow. */
 const maxSearchesInPlace = 4
+const noEntries: RunBlock = { names: [], marks: [], sizeBytes: 0 }
 
 export class Run implements SortedEntries {
   readonly path: string
@@ -76,13 +77,30 @@ export class Run implements SortedEntries {
 
   /** Bypasses the block cache. */
   cursor(): EntryCursor {
-    let block: RunBlock = { names: [], marks: [], sizeBytes: 0 }
-    let number = 0
-    let index = 0
+    return this.cursorAt(0, noEntries, 0, (number) => this.read(number))
+  }
+
+  /** Begins at the name `first`, and uses the block cache. */
+  cursorFrom(first: string): EntryCursor {
+    const number = this.blocksBelow(first, 0)
+    const block = number === 0 ? noEntries : this.decoded(number - 1)
+    return this.cursorAt(number, block, entriesBelow(block, first, 0), (next) => this.decoded(next))
+  }
+
+  /** Begins within `start`, and continues with the block `nextNumber`. */
+  private cursorAt(
+    nextNumber: number,
+    start: RunBlock,
+    startIndex: number,
+    read: (number: number) => RunBlock,
+  ): EntryCursor {
+    let block = start
+    let number = nextNumber
+    let index = startIndex
     const next = (): boolean => {
       if (index === block.names.length) {
         if (number === this.blockCount) return false
-        block = this.read(number++)
+        block = read(number++)
         index = 0
       }
       cursor.name = block.names[index]!
