@@ -27,6 +27,9 @@ export const kafkaOnly = {
   UNACCEPTABLE_CREDENTIAL: 93,
   FETCH_SESSION_TOPIC_ID_ERROR: 106,
   MISMATCHED_ENDPOINT_TYPE: 114,
+  SHARE_SESSION_NOT_FOUND: 122,
+  INVALID_SHARE_SESSION_EPOCH: 123,
+  SHARE_SESSION_LIMIT_REACHED: 133,
 } as const
 
 /** Clients expect different codes in each area. `fetch` includes requests for offsets. */

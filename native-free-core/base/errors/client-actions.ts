@@ -114,6 +114,7 @@ export const clientActionRows: Readonly<Record<ErrorName, ActionRow>> = {
   FENCED_MEMBER_EPOCH: act('join again'),
   UNSUPPORTED_ASSIGNOR: act('give up'),
   STALE_MEMBER_EPOCH: act('continue', 'Another member owns the partition and reads on from the last commit.'),
+  INVALID_RECORD_STATE: act('give up', 'Go on with other records. Another worker may have this one.'),
   INVALID_REGULAR_EXPRESSION: act('give up'),
   MALFORMED_FRAME: act('give up', 'Your client has a bug.'),
   HANDSHAKE_REQUIRED: act('give up', 'Your client has a bug.'),

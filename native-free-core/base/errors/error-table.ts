@@ -144,6 +144,8 @@ export const errorTable = {
     'Nothing to do: the new owner reads the records again from the last committed offset.'),
   TRANSACTION_ABORTABLE: row(120, false, 409, 'The transaction can no longer be committed.',
     'Abort the transaction, and run it again.'),
+  INVALID_RECORD_STATE: row(121, false, 409, 'The worker no longer holds the lock on this record.',
+    'Nothing to do: unless it is done, the record is delivered again. Renew the lock of a long job.'),
   INVALID_REGULAR_EXPRESSION: row(128, false, 400, 'The pattern is not a regular expression that the broker accepts.',
     'Use RE2 syntax, which has no backreferences and no lookaround.'),
 
