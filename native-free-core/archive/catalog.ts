@@ -9,6 +9,7 @@
  * replaces it.
  */
 import type { Uuid } from '#core/base/bytes/uuid.js'
+import { queueSettingIn } from '#core/base/config/topic-config.js'
 import type { PointRef, RegionImage } from '#core/cluster/metadata/archive-image.js'
 import type { MetadataImage, TopicImage } from '#core/cluster/metadata/metadata-image.js'
 import type { TableName } from '#core/cluster/metadata/rows.js'
@@ -82,6 +83,8 @@ export interface CatalogTopic {
   /** Its cluster was too small for the usual three copies. */
   readonly isInSmallCluster: boolean
   readonly isInternal: boolean
+  /** See TopicImage. */
+  readonly hasQueues?: boolean
   /** `closed`: it is about to be deleted, and gets no more records. */
   readonly state: 'open' | 'restoring' | 'closed'
   /** An earlier point that has more records, because some were deleted or have expired since. It may not be kept. */
@@ -226,6 +229,11 @@ export function storedTopicOf(
 /** The topics of users that can be restored from the point. */
 export function userTopicsOf({ topics }: Catalog): CatalogTopic[] {
   return [...topics.values()].filter(({ isInternal, state }) => !isInternal && state !== 'restoring')
+}
+
+/** Whether the point has queues, or a topic's setting for them. */
+export function usesQueues({ topics }: Catalog): boolean {
+  return [...topics.values()].some(({ hasQueues, configs }) => hasQueues || queueSettingIn(configs) !== undefined)
 }
 
 /** Drops the rows below `start`. */

@@ -90,6 +90,7 @@ function factsOf(image: MetadataImage, topic: TopicImage, results: Results): Omi
     replicationFactor: wantedFactor ?? factorOf(image.cluster, placeOf(partitions[0]!)),
     isInSmallCluster: defaultFactor(image) === 1,
     isInternal: topic.isInternal === true,
+    ...(topic.hasQueues && { hasQueues: true }),
     state: archive?.state === 'restoring' ? 'restoring' : archive?.state === 'deleting' && isClosed ? 'closed' : 'open',
   }
 }

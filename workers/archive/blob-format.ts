@@ -13,7 +13,9 @@ import { gunzipSync, gzipSync } from 'node:zlib'
 import { withReason } from '#core/base/errors/error-reasons.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 
-export const archiveFormat = 1
+export const archiveFormat = 2
+/** Format 2 has the same bytes. It keeps releases without queues from restoring a point that has them. */
+const usualFormat = 1
 const magic = 'SBAR'
 const [isGzipped, isEncrypted] = [1, 2]
 const [keyIdAt, saltAt, secretAt, tagBytes, keyBytes] = [8, 16, 32, 16, 32]
@@ -68,15 +70,15 @@ export function sizeOf(parts: readonly Uint8Array[]): number {
 }
 
 export function sealBatches(parts: readonly Uint8Array[], key: Uint8Array | undefined): Uint8Array[] {
-  return seal(parts, 0, key)
+  return seal(parts, usualFormat, 0, key)
 }
 
-export function sealJson(value: unknown, key: Uint8Array | undefined): Uint8Array[] {
-  return seal([gzipSync(JSON.stringify(value), { level: 1 })], isGzipped, key)
+export function sealJson(value: unknown, key: Uint8Array | undefined, format = usualFormat): Uint8Array[] {
+  return seal([gzipSync(JSON.stringify(value), { level: 1 })], format, isGzipped, key)
 }
 
-function seal(parts: readonly Uint8Array[], flags: number, key: Uint8Array | undefined): Uint8Array[] {
-  const header = Buffer.from([...Buffer.from(magic), archiveFormat, key ? flags | isEncrypted : flags, 0, 0])
+function seal(parts: readonly Uint8Array[], format: number, flags: number, key: Uint8Array | undefined): Uint8Array[] {
+  const header = Buffer.from([...Buffer.from(magic), format, key ? flags | isEncrypted : flags, 0, 0])
   if (key === undefined) return [header, ...parts]
   const first = key.subarray(0, keyBytes)
   const head = Buffer.concat([header, keyIdOf(first), randomBytes(secretAt - saltAt)])

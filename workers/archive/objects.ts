@@ -6,15 +6,17 @@
 import {
   type BlobRef,
   bytesOf,
+  type Catalog,
   numberOf,
   type PartitionEntry,
   type Row,
   type StoredCatalog,
+  usesQueues,
 } from '#core/archive/catalog.js'
 import type { ObjectStore, Urgency } from '#core/archive/object-store.js'
 import { catalogOf, isBase, type PointDocument } from '#core/archive/point-format.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
-import { hashOf, type Pace, pacedHashOf, sealJson, sizeOf, unseal } from './blob-format.js'
+import { archiveFormat, hashOf, type Pace, pacedHashOf, sealJson, sizeOf, unseal } from './blob-format.js'
 import { denialOf } from './stores/store-rules.js'
 
 /** A partition's chunks move into a page at this count, so that the catalog stays small however long its history. */
@@ -91,6 +93,12 @@ export class Objects {
 
   putJson(number: number, value: unknown): Promise<BlobRef> {
     return this.put(number, sealJson(value, this.key), 'all')
+  }
+
+  /** `document` describes `catalog`, wholly or by its changes. */
+  putPoint(catalog: Catalog, document: PointDocument): Promise<BlobRef> {
+    const format = usesQueues(catalog) ? archiveFormat : undefined
+    return this.put(catalog.head.number, sealJson(document, this.key, format), 'all')
   }
 
   /** Returns the stored bytes. Throws ARCHIVE_DAMAGED if they are missing or have another hash. */

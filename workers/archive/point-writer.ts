@@ -174,7 +174,7 @@ export class PointWriter {
       if (isSame && (await own.touch(linkOf(host, noted, timeMs)))) return noted
     }
     const document = isBase(next.head) ? pointDocumentOf(undefined, next) : changes
-    const catalog = { ...next, name: (await own.objects.putJson(next.head.number, document)).name }
+    const catalog = { ...next, name: (await own.objects.putPoint(next, document)).name }
     await host.change({
       type: 'noteArchive',
       version: 1,

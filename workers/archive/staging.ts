@@ -63,9 +63,7 @@ export class Staging {
     }
     const catalog = { head: { ...source.head, base: source.head.number }, topics, deleted: [], name: '' }
     await this.copy([...objectsOf(catalog)].filter((name) => !this.copied.has(name)))
-    const { name } = await this.archives
-      .at('staged')
-      .objects.putJson(catalog.head.number, pointDocumentOf(undefined, catalog))
+    const { name } = await this.archives.at('staged').objects.putPoint(catalog, pointDocumentOf(undefined, catalog))
     return { ...catalog, name }
   }
 

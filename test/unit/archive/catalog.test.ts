@@ -72,8 +72,8 @@ describe('a blob', () => {
       }
     }
     expect(nameOf(sealed(key))).to.equal('ARCHIVE_UNAVAILABLE: it is encrypted, and archiveKeyFile is not set')
-    expect(nameOf(sealed(undefined).fill(2, 4, 5))).to.equal(
-      'DATA_FORMAT_TOO_NEW: it has format 2; this release reads 1',
+    expect(nameOf(sealed(undefined).fill(3, 4, 5))).to.equal(
+      'DATA_FORMAT_TOO_NEW: it has format 3; this release reads 2',
     )
     expect(nameOf(Buffer.from('<html></html>'))).to.equal('ARCHIVE_DAMAGED: it is not an object of a StreamBus archive')
   })
@@ -89,7 +89,7 @@ describe('a blob', () => {
     expect(codeOf(sealed(key))).to.equal('ARCHIVE_KEY_MISSING')
     expect(codeOf(sealed(key), Buffer.alloc(32, 0xee))).to.equal('ARCHIVE_KEY_MISSING')
     expect(codeOf(Buffer.from('<html></html>'))).to.equal('ARCHIVE_DAMAGED')
-    expect(codeOf(sealed(undefined).fill(2, 4, 5))).to.equal('OTHER')
+    expect(codeOf(sealed(undefined).fill(3, 4, 5))).to.equal('OTHER')
   })
 })
 
