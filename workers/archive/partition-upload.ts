@@ -43,8 +43,8 @@ export function halfPaceOf(round: UploadRound): Pace {
   return (sizeBytes) => round.throttle(sizeBytes / 2)
 }
 
-export function isCompactable({ isCompacted, kind }: TopicConfig): boolean {
-  return isCompacted || kind === 'streams'
+export function isCompactable({ isCompacted, kind, hasDelays }: TopicConfig): boolean {
+  return isCompacted || kind === 'streams' || hasDelays
 }
 
 export class PartitionUpload {

@@ -593,12 +593,13 @@ export class Partition {
 
   /**
    * True if the oldest unsettled batch is older than retention.ms, or has no timestamp and so only ages in a segment.
+   * So does a batch that isn't due yet, which would hide the age of those behind it.
    */
   hasExpiredInJournal(nowMs: number): boolean {
     const { extents, config } = this
     if (this.isSettled || config.retentionMs < 0) return false
     const timestamp = extents.maxTimestampAt(extents.settledCount)
-    return timestamp < 0 || nowMs - timestamp > config.retentionMs
+    return timestamp < 0 || nowMs - timestamp > config.retentionMs || (config.hasDelays && timestamp > nowMs)
   }
 
   get isSettled(): boolean {

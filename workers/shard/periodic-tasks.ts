@@ -116,6 +116,8 @@ export class PeriodicTasks {
     const latestMs = this.clock.timeMs() + usualLeadMs
     for (const partition of this.opened.shard.partitions.values()) {
       const { config, log } = partition
+      // With delays, such times are expected, and thinning frees the space.
+      if (config.hasDelays) continue
       if (config.retentionMs < 0 || log.oldestTimestamp <= latestMs || this.reportedFuture.has(partition)) continue
       this.reportedFuture.add(partition)
       const what = `${partition.name} has a record with the timestamp ${log.oldestTimestamp}, which is in the future`

@@ -580,7 +580,7 @@ export class ShardAdapter {
       const firstUnreadMs =
         offset < partition.logStartOffset
           ? this.shard.archive.timeAt(partition, offset)
-          : timeOfUnread(partition, offset)
+          : timeOfUnread(partition, offset, this.shard.commit.nowMs)
       states.set([partition.visibleStart, partition.highWatermark, firstUnreadMs], index * 3)
     }
     port.unread(requestId, states)

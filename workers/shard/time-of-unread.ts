@@ -7,13 +7,14 @@ import { BatchAttribute, RecordBatchView } from '#core/storage/log/record-batch.
 import type { Partition } from './partition.js'
 
 /**
- * `offset` is the next offset to read. Returns -1 if there is no such record, it has no timestamp, or the disk read
- * fails.
+ * `offset` is the next offset to read. Returns -1 if there is no such record, it has no timestamp, only a future due
+ * time is known, or the disk read fails.
  */
-export function timeOfUnread(partition: Partition, offset: number): number {
+export function timeOfUnread(partition: Partition, offset: number, nowMs: number): number {
   // Batches that only fill a gap have the time 0.
   const timeMs = timeAt(partition, offset)
-  return timeMs > 0 ? timeMs : -1
+  const isDueTime = partition.config.hasDelays && timeMs > nowMs
+  return timeMs > 0 && !isDueTime ? timeMs : -1
 }
 
 function timeAt(partition: Partition, offset: number): number {

@@ -29,6 +29,8 @@ export interface CompactionPlan {
   readonly segments: readonly SourceSegment[]
   /** Tombstones below it may go. */
   readonly tombstoneLimit: number
+  /** On a topic with delays, records from before this time go, and keys play no part. */
+  readonly expiredMs: number
   /** The base offset of each known producer's last batch, and of its last marker. */
   readonly producerOffsets: readonly number[]
   /** Entries of the log's index of aborted transactions. Every transaction in the segments has ended. */

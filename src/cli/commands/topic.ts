@@ -7,6 +7,7 @@ import { valueText } from '#core/base/config/config-row.js'
 import { kafkaSettingOf } from '#core/base/config/kafka-topic-settings.js'
 import {
   effectiveTopicConfig,
+  hasDelays,
   isCompacted,
   plainTopicEntries,
   topicConfigRows,
@@ -190,7 +191,8 @@ function entryText(entry: string, value: string): string {
 function mayHaveGaps({ configs, partitions }: TopicDescription): boolean {
   // A billion offsets, and more than there are bytes: a restore may have leapt over them.
   const isSparse = partitions.some((one) => one.highWatermark - one.logStartOffset > Math.max(1e9 - 1, one.sizeBytes))
-  return !('cleanup.policy' in configs) || isCompacted(configs) || configs['kind'] === 'streams' || isSparse
+  const losesRecords = isCompacted(configs) || hasDelays(configs) || configs['kind'] === 'streams'
+  return !('cleanup.policy' in configs) || losesRecords || isSparse
 }
 
 function recordCountOf({ partitions }: TopicDescription): number {

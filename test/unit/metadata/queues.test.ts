@@ -1,5 +1,5 @@
 /**
- * What queues leave in the metadata: their mark, the settings of their topics, and the formats that stop older releases.
+ * What queues leave in the metadata: their mark, their topics' settings, and the formats that stop older releases.
  * Runs on: the test process.
  */
 import { readFileSync } from 'node:fs'

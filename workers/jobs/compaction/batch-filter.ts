@@ -71,7 +71,7 @@ export class BatchFilter {
     return rebuilt(batch, packed, count, maxTimestamp)
   }
 
-  /** Call this instead of `filter` for an aborted batch. */
+  /** Call this instead of `filter` for a batch that is aborted or has expired. */
   drop(batch: RecordBatchView): undefined {
     this.handledBytes = batch.sizeBytes
     this.removedRecords += batch.recordCount

@@ -78,7 +78,8 @@ function* rewrite(
           yield batch.sizeBytes
           continue
         }
-        const left = outcomes.isAborted(batch) ? filter.drop(batch) : filter.filter(batch)
+        const isDead = outcomes.isAborted(batch) || space.isExpired(batch.maxTimestamp, segment)
+        const left = isDead ? filter.drop(batch) : filter.filter(batch)
         if (left !== undefined) stage.add(left)
         // A segment ages by its file's modification time only if its first batch has no timestamp.
         else if (space.mustStay(batch, endOffset) || (writeMs >= 0 && stage.isEmpty)) {

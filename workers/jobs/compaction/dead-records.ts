@@ -6,8 +6,9 @@
  * |-----------|----------------------------------------------------------------------------------|
  * | compacted | a later record has its key                                                       |
  * | streams   | a later batch with its key ends the stream, or begins a new one                  |
- * | both      | it is the last of its key, a tombstone, and below the plan's limit for those     |
- * | both      | its transaction is aborted, or it is a marker below the limit for tombstones     |
+ * | delays    | it is older than retention.ms; keys play no part                                 |
+ * | keyed     | it is the last of its key, a tombstone, and below the plan's limit for those     |
+ * | all       | its transaction is aborted, or it is a marker below the limit for tombstones     |
  */
 import { type RecordBatchView, RecordReader } from '#core/storage/log/record-batch.js'
 import type { SourceSegment } from '#core/threads/mailbox/compaction-messages.js'
@@ -54,6 +55,7 @@ class Search {
   private readonly records = new RecordReader()
   private readonly keys: KeySorter
   private readonly outcomes: AbortedBatches
+  private dead: OffsetSorter | undefined
   private markerOffset = -1
   /** For streams only: for each key, the offset below which its records are dead. */
   private readonly cuts: KeySorter | undefined
@@ -74,6 +76,7 @@ class Search {
       if (isAborted) segment.deadCount += batch.recordCount
       if (batch.isControl) this.addMarker(batch, segment)
       if (isAborted || batch.isControl) yield batch.sizeBytes
+      else if (batch.recordCount > 0 && this.space.plan.config.hasDelays) yield* this.addExpired(batch, segment)
       else if (batch.recordCount > 0) yield* this.addRecords(batch)
       else segment.hasLeftovers ||= !this.space.mustStay(batch, segment.endOffset)
       segment.hasLeftovers ||= batch.isTransactional && !batch.isControl
@@ -105,9 +108,30 @@ class Search {
     yield batch.codec === 0 ? batch.sizeBytes : bytes.length
   }
 
+  private *addExpired(batch: RecordBatchView, segment: CountedSegment): Work {
+    const { space } = this
+    if (space.isExpired(batch.maxTimestamp, segment)) {
+      segment.deadCount += batch.recordCount
+      yield batch.sizeBytes
+      return
+    }
+    const records = this.records.over(batch, unpack)
+    while (records.next()) {
+      // A record without a timestamp ages with its batch.
+      if (records.timestamp < 0 || !space.isExpired(records.timestamp, segment)) continue
+      segment.deadCount++
+      if (this.deadOffsets.add(records.offset)) yield* this.deadOffsets.spill()
+    }
+    yield batch.codec === 0 ? batch.sizeBytes : records.bytes.length
+  }
+
+  private get deadOffsets(): OffsetSorter {
+    return (this.dead ??= new OffsetSorter(this.space, this.space.memoryBytes / 2))
+  }
+
   *findDead(): Work<DeadRecords> {
     const { segments, space } = this
-    const dead = new OffsetSorter(space, space.memoryBytes / 2)
+    const dead = this.deadOffsets
     const entries = this.keys.sorted()
     const cutOf = this.cuts && lastMarks(this.cuts.sorted())
     let tombstoneOffset = this.markerOffset

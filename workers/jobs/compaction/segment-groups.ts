@@ -39,7 +39,9 @@ function canMerge(group: readonly CountedSegment[], config: TopicConfig): boolea
 
 /**
  * A segment expires with its newest record, so old records that kept being merged with newer ones would never expire.
+ * Thinning removes them one by one, unless they age by their file.
  */
-function periodOf({ maxTimestamp, untimedWriteMs }: CountedSegment, { retentionMs }: TopicConfig): number {
+function periodOf({ maxTimestamp, untimedWriteMs }: CountedSegment, { retentionMs, hasDelays }: TopicConfig): number {
+  if (hasDelays) return retentionMs < 0 ? 0 : Math.floor(untimedWriteMs / Math.max(1, retentionMs / 8))
   return retentionMs < 0 ? 0 : Math.floor(Math.max(maxTimestamp, untimedWriteMs) / Math.max(1, retentionMs / 8))
 }

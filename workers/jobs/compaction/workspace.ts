@@ -7,7 +7,7 @@ import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { BatchScanner } from '#core/storage/log/batch-scanner.js'
 import { segmentFileName } from '#core/storage/log/index-format.js'
 import type { RecordBatchView } from '#core/storage/log/record-batch.js'
-import type { CompactionPlan, SealedSegment } from '#core/threads/mailbox/compaction-messages.js'
+import type { CompactionPlan, SealedSegment, SourceSegment } from '#core/threads/mailbox/compaction-messages.js'
 import type { Disk, FileHandle } from '../../shared/disk.js'
 import { RunCache } from '../../shared/key-runs/run-cache.js'
 import { damagedSegment } from '../../shared/segmented-log/batch-finder.js'
@@ -73,6 +73,11 @@ export class Workspace {
   /** Whether the batch stays even without records: it ends a segment, or holds a producer's last sequence. */
   mustStay({ baseOffset, lastOffset }: RecordBatchView, segmentEndOffset: number): boolean {
     return lastOffset + 1 === segmentEndOffset || this.producerOffsets.has(baseOffset)
+  }
+
+  /** Whether thinning removes a record, or all those of a batch, with this timestamp. */
+  isExpired(timestamp: number, { untimedWriteMs }: SourceSegment): boolean {
+    return this.plan.config.hasDelays && Math.max(timestamp, untimedWriteMs) < this.plan.expiredMs
   }
 
   closeSources(): void {

@@ -22,6 +22,8 @@ export interface PassGoal {
   readonly partition: Partition
   readonly endOffset: number
   readonly tombstoneLimit: number
+  /** See CompactionPlan. */
+  readonly expiredMs: number
 }
 
 export class CompactionPass {
@@ -98,7 +100,7 @@ export class CompactionPass {
   }
 
   private plan(): CompactionPlan {
-    const { partition, tombstoneLimit } = this.goal
+    const { partition, tombstoneLimit, expiredMs } = this.goal
     const { folder, compaction, producers } = partition.log
     const segments = compaction.segments
       .filter(({ baseOffset }) => baseOffset < this.goal.endOffset)
@@ -115,6 +117,7 @@ export class CompactionPass {
       config: this.config,
       segments,
       tombstoneLimit,
+      expiredMs,
       producerOffsets: producers.ids
         .flatMap((id) => [producers.batchesOf(id).at(-1)?.baseOffset ?? -1, producers.factsOf(id)!.markerOffset])
         .filter((offset) => offset >= 0),

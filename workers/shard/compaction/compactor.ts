@@ -94,7 +94,8 @@ export class Compactor {
     const elsewhere = this.shard.sets?.tombstones.expiredElsewhere(partition) ?? Number.POSITIVE_INFINITY
     const tombstoneLimit = Math.min(this.expiredHere(partition), elsewhere)
     const endLimit = this.shard.archive.compactableEnd(partition)
-    return { partition, tombstoneLimit, ...backlogOf(partition, tombstoneLimit, this.checkedMs, endLimit) }
+    const expiredMs = this.checkedMs - partition.config.retentionMs
+    return { partition, tombstoneLimit, expiredMs, ...backlogOf(partition, tombstoneLimit, this.checkedMs, endLimit) }
   }
 
   /** Call it after each turn of the shard. */

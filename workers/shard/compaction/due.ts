@@ -7,6 +7,7 @@
 import type { TopicConfig } from '#core/base/config/topic-config.js'
 import type { Segment } from '../../shared/segmented-log/segment.js'
 import type { Partition } from '../partition.js'
+import { isHeld, isOldEnough, isThinned, isTimeToRepeat, needsSealingToThin } from './thinning.js'
 
 export interface Backlog {
   /** Where a pass would end. */
@@ -17,7 +18,7 @@ export interface Backlog {
 }
 
 export function isCompactable(config: TopicConfig): boolean {
-  return config.isCompacted || config.kind === 'streams'
+  return config.isCompacted || config.kind === 'streams' || isThinned(config)
 }
 
 /** Deleting a large stream writes little, so the dirty ratio alone might never free its space. */
@@ -40,6 +41,11 @@ export function backlogOf(partition: Partition, tombstoneLimit: number, nowMs: n
   const dirtyBytes = bytesOf(dirty)
   const dirtyRatio = dirtyBytes / Math.max(1, bytesOf(taken))
   const backlog = { endOffset: segments[count]!.baseOffset, dirtyBytes, dirtyRatio }
+  if (config.hasDelays) {
+    if (!isHeld(partition, taken, nowMs)) return { ...backlog, dirtyBytes: 0, isDue: false }
+    const isDirty = dirty.length > 0 && (wantedOffset > cleanOffset || dirtyRatio >= config.minDirtyRatio)
+    return { ...backlog, isDue: isDirty || isTimeToRepeat(partition, nowMs) }
+  }
   if (count > 0 && tombstoneOffset >= 0 && tombstoneOffset < tombstoneLimit) return { ...backlog, isDue: true }
   if (dirty[0] === undefined) return { ...backlog, isDue: false }
   const wasInterrupted = wantedOffset > cleanOffset
@@ -47,8 +53,10 @@ export function backlogOf(partition: Partition, tombstoneLimit: number, nowMs: n
   return { ...backlog, isDue }
 }
 
-function isReady({ config, log, lastStableOffset }: Partition, segment: Readonly<Segment>, nowMs: number): boolean {
+function isReady(partition: Partition, segment: Readonly<Segment>, nowMs: number): boolean {
+  const { config, log, lastStableOffset } = partition
   if (segment.endOffset <= log.compaction.checkpoint.cleanOffset) return true
+  if (config.hasDelays) return segment.endOffset <= lastStableOffset && isOldEnough(partition, segment, nowMs)
   const { minCompactionLagMs } = config
   return (
     segment.endOffset <= lastStableOffset &&
@@ -76,6 +84,7 @@ export function needsSealing(partition: Partition, nowMs: number): boolean {
   const { segments, checkpoint } = log.compaction
   const active = segments.at(-1)!
   if (active.sizeBytes === 0) return false
+  if (config.hasDelays) return needsSealingToThin(partition, nowMs)
   if (isOverdue(partition, active, nowMs)) return true
   if (nowMs - active.startMs <= config.segmentMs) return false
   const dirtyBytes = bytesOf(segments.filter(({ endOffset }) => endOffset > checkpoint.cleanOffset))

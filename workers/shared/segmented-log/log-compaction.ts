@@ -46,6 +46,12 @@ export class LogCompaction {
     return this.list.all
   }
 
+  /** When the checkpoint was last written, which is about when the last pass ended. */
+  get storedMs(): number {
+    const { disk, folder } = this.list
+    return this.hasBegun ? disk.timesOf(`${folder}/${checkpointName}`).modifiedMs : Number.NEGATIVE_INFINITY
+  }
+
   store(checkpoint: CompactionCheckpoint): void {
     this.checkpoint = checkpoint
     this.files.replace(checkpointName, encodeCheckpoint(checkpoint), () => (this.hasBegun = true))

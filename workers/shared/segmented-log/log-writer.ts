@@ -76,9 +76,10 @@ export class LogWriter {
     const first = active.sizeBytes === 0 ? run.firstTimestamp : active.firstTimestamp
     // As in Kafka, a segment's age comes from its records' timestamps, so that a replay produces the same segments.
     // Untimed records need a segment that takes its age from its file; see Segment.
-    if (first >= 0)
-      return batch.maxTimestamp < 0 ? batch.recordCount > 0 : batch.maxTimestamp - first > config.segmentMs
-    return active.sizeBytes > 0 && nowMs - active.startMs > config.segmentMs
+    if (first >= 0 && batch.maxTimestamp < 0) return batch.recordCount > 0
+    // With delays, a timestamp may be a due time. Each later one would start a segment.
+    if (first >= 0 && config.hasDelays !== true) return batch.maxTimestamp - first > config.segmentMs
+    return active.sizeBytes > 0 && nowMs - active.fileCreatedMs > config.segmentMs
   }
 
   private writeRun(run: Run): void {

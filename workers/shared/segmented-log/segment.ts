@@ -76,12 +76,20 @@ export class Segment {
   /** The time that segment.ms and max.compaction.lag.ms count from. */
   get startMs(): number {
     const { firstTimestamp } = this
-    return firstTimestamp >= 0 ? firstTimestamp : (this.createdMs ||= this.disk.timesOf(this.path).createdMs)
+    return firstTimestamp >= 0 ? firstTimestamp : this.fileCreatedMs
+  }
+
+  get fileCreatedMs(): number {
+    return (this.createdMs ||= this.disk.timesOf(this.path).createdMs)
+  }
+
+  get fileModifiedMs(): number {
+    return this.disk.timesOf(this.path).modifiedMs
   }
 
   /** When its file was last written, or -1 if its age comes from its timestamps. */
   get untimedWriteMs(): number {
-    return this.firstTimestamp < 0 ? this.disk.timesOf(this.path).modifiedMs : -1
+    return this.firstTimestamp < 0 ? this.fileModifiedMs : -1
   }
 
   /** Whether all of its records date from before `timeMs`. False if it is empty. */

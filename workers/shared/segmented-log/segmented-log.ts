@@ -44,7 +44,8 @@ import { UnsyncedTail } from './unsynced-tail.js'
 export type SegmentedLogConfig = Pick<
   TopicConfig,
   'indexIntervalBytes' | 'segmentBytes' | 'segmentIndexBytes' | 'segmentMs' | 'retentionBytes' | 'retentionMs'
->
+> &
+  Partial<Pick<TopicConfig, 'hasDelays'>>
 
 /** What a reader on another thread needs to find its way in a segment. */
 export interface SegmentRange {
