@@ -45,6 +45,7 @@ import type { Account } from './fair/account.js'
 import type { Registry } from './schemas/registry.js'
 import { SchemaChecks } from './schemas/schema-checks.js'
 import type { BatchCheck, CheckedBatch } from './workers/schema-messages.js'
+import { Queues } from './queues/queues.js'
 import { Pipeline } from './pipeline/pipeline.js'
 import type { Writer } from './figures/write-counters.js'
 
@@ -107,6 +108,7 @@ export class BaseServices<Context extends BaseOperationContext = BaseOperationCo
   readonly groups: GroupProxy
   readonly transactions: TransactionProxy
   readonly transactionalWrites: TransactionalWrites
+  private usedQueues: Queues | undefined
 
   constructor(context: Context) {
     this.context = context
@@ -134,6 +136,10 @@ export class BaseServices<Context extends BaseOperationContext = BaseOperationCo
       },
     }
     this.packed.schemas = this.schemaChecks = new SchemaChecks(context)
+  }
+
+  get queues(): Queues {
+    return (this.usedQueues ??= new Queues(this))
   }
 
   /** Authorizes first, so that the error doesn't reveal whether the topic exists. */

@@ -4,6 +4,7 @@
  */
 import type { BrokerConfig } from '#core/base/config/broker-config.js'
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
+import { queueLimits } from '#core/base/config/queue-limits.js'
 import type { TopicImage } from '#core/cluster/metadata/metadata-image.js'
 import type { TopicView } from '#core/coordinators/common/machine.js'
 import { SharedBudget } from '#core/coordinators/common/shared-budget.js'
@@ -25,6 +26,9 @@ function currentTopics(image: () => TopicView): TopicView {
     },
     get archive() {
       return image().archive
+    },
+    get nextPartitionId() {
+      return image().nextPartitionId ?? 0
     },
     get rows() {
       return image().rows
@@ -56,10 +60,15 @@ export function coordinatorMachines(config: BrokerConfig, logWarning: (message: 
     `groups have used up their ${Math.round(groupBytes / 2 ** 20)} MiB on this shard, or one principal its half of ` +
     'that; new groups, members and offsets are refused. Delete unused groups, or raise shardHeapBytes'
   const groupBudget = new SharedBudget(groupBytes, () => warn(budgetWarning))
+  const queueBytes = config.shardHeapBytes * queueLimits.heapShare
+  const queueWarning =
+    `queues have used up their ${Math.round(queueBytes / 2 ** 20)} MiB on this shard, or one principal its half of ` +
+    'that; new queues are refused, and the others read less far ahead. Delete unused queues, or raise shardHeapBytes'
+  const queueBudget = new SharedBudget(queueBytes, () => warn(queueWarning))
   const budget = new TransactionBudget(config.shardHeapBytes * fixedLimits.transactionsHeapShare, warn)
   return {
     __consumer_offsets: (image, batchBytes) =>
-      new GroupCoordinator(currentTopics(image), groupBudget, config, batchBytes),
+      new GroupCoordinator(currentTopics(image), groupBudget, config, batchBytes, queueBudget),
     __transaction_state: (image) => new TransactionCoordinator(budget, config, currentTopics(image)),
   }
 }

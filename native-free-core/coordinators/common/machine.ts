@@ -103,6 +103,7 @@ export interface Machine {
 export interface TopicView extends AclView {
   readonly topics: readonly TopicImage[]
   readonly archive?: ArchiveImage | undefined
+  readonly nextPartitionId?: number
   topicByName(name: string): TopicImage | undefined
   topicById(topicId: Uuid): TopicImage | undefined
 }

@@ -11,6 +11,7 @@
  *   group-store                        the groups, and the log that rebuilds them
  *   epoch-membership                   who owns which partition
  *   target-assignment, assignors       who should
+ *   ../share/                          work queues, which share the groups' names and log
  *   long-work, sweep                   what can be done between requests
  */
 import { ByteReader } from '#core/base/bytes/byte-reader.js'
@@ -23,7 +24,9 @@ import { type GroupProgress, groupProgressApi, writeGroupProgress } from '../com
 import type { Effects, Machine, MachineReply, MachineRequest, TopicView, WalkedSlice } from '../common/machine.js'
 import { partialDescriptionApi, partialDescriptionRequest } from '../common/partial-description.js'
 import { encode } from '../common/shapes.js'
-import type { SharedBudget } from '../common/shared-budget.js'
+import { SharedBudget } from '../common/shared-budget.js'
+import { isShareApi } from '../share/messages.js'
+import { shareApisOutsidePrimary, ShareCoordinator } from '../share/share-coordinator.js'
 import { roleText } from '#core/cluster/metadata/archive-commands.js'
 import { regionOf } from '#core/cluster/metadata/archive-image.js'
 import { errorTable } from '#core/base/errors/error-table.js'
@@ -65,6 +68,7 @@ const outsidePrimary: ReadonlySet<number> = new Set([
   endOffsets.api,
   restoreOffsets.api,
   stableOffsets.api,
+  ...shareApisOutsidePrimary,
 ])
 const maxListedGroups = 1000
 const nothing = new Uint8Array(0)
@@ -86,17 +90,20 @@ export class GroupCoordinator implements Machine {
   private readonly offsets: OffsetRequests
   private readonly kafka: KafkaRequests
   private readonly transactions: TransactionRequests
+  private readonly queues: ShareCoordinator
   private readonly writer = new ByteWriter(4096)
   private readonly reader = new RecordReader()
   private replies: MachineReply[] = []
   private nextSweepMs = never
+  private isQueuesTurn = false
 
-  /** `budget` counts approximate heap bytes, and is shared by all group coordinators on a shard. */
+  /** `budget` counts approximate heap bytes, and is shared by all group coordinators on a shard. So is `queueBudget`. */
   constructor(
     topics: TopicView,
     budget: SharedBudget,
     { offsetsRetentionMs }: Pick<BrokerConfig, 'offsetsRetentionMs'>,
     largestBatchBytes = () => Number.POSITIVE_INFINITY,
+    queueBudget = new SharedBudget(budget.size / 2),
   ) {
     const { journal, clock, notifier, deadlines } = this
     this.topics = topics
@@ -110,6 +117,14 @@ export class GroupCoordinator implements Machine {
       watch: (member) => deadlines.watch(member, id),
       watchClassic: (classic, atMs) => this.classicDeadlines.watch(classic, id, atMs),
     }))
+    this.queues = new ShareCoordinator({
+      topics,
+      clock,
+      budget: queueBudget,
+      isConsumerGroup: (id) => this.store.get(id) !== undefined || this.store.pending.partitionsOf(id).length > 0,
+      reply: (reply) => this.replies.push(reply),
+    })
+    this.store.isQueue = (id) => this.queues.has(id)
     this.work = new LongWork(this.store, journal, { topics, patterns: this.patterns }, clock)
     // Other steps share the batch.
     const maxClassicBytes = (): number => Math.min(fixedLimits.classicGroupBytes, Math.floor(largestBatchBytes() / 2))
@@ -142,6 +157,9 @@ export class GroupCoordinator implements Machine {
 
   tick(nowMs: number, steadyMs: number, trustedMs: number): void {
     this.setClock(nowMs, steadyMs)
+    // Queues and groups take turns, because each may fill a batch.
+    this.isQueuesTurn = this.queues.nextDeadlineMs <= steadyMs && (!this.isQueuesTurn || this.ownDeadlineMs > steadyMs)
+    if (this.isQueuesTurn) return this.queues.tick()
     this.expireClassic(steadyMs)
     while (!this.work.hasWrittenMuch) {
       const due = this.deadlines.takeDue(steadyMs)
@@ -178,6 +196,10 @@ export class GroupCoordinator implements Machine {
   }
 
   get nextDeadlineMs(): number {
+    return Math.min(this.ownDeadlineMs, this.queues.nextDeadlineMs)
+  }
+
+  private get ownDeadlineMs(): number {
     if (this.work.isWaiting) return this.clock.steadyMs
     return Math.min(this.deadlines.nextMs, this.classicDeadlines.nextMs, this.nextSweepMs)
   }
@@ -186,20 +208,23 @@ export class GroupCoordinator implements Machine {
     if (batch.isControl) return
     const reader = this.reader.over(batch)
     while (reader.next()) {
-      const { key } = reader
-      if (key !== null && !this.store.pending.load(key, reader.value)) this.store.load(decodeRecord(key, reader.value))
+      const { key, value } = reader
+      if (key === null || this.queues.load(key, value) || this.store.pending.load(key, value)) continue
+      this.store.load(decodeRecord(key, value))
     }
   }
 
   finishLoading(nowMs: number, steadyMs: number): void {
     this.setClock(nowMs, steadyMs)
     this.store.finishLoading()
+    this.queues.finishLoading()
     for (const group of this.store.all()) this.work.assign(group, false)
     this.planSweep()
   }
 
   topicsChanged(nowMs: number, steadyMs: number): void {
     this.setClock(nowMs, steadyMs)
+    this.queues.topicsChanged()
     for (const group of this.store.all()) {
       group.membership.markStale()
       this.work.assign(group, false)
@@ -207,21 +232,27 @@ export class GroupCoordinator implements Machine {
   }
 
   takeEffects(): Effects {
+    const ofQueues = this.queues.finishCall()
     const { replies } = this
     this.replies = []
-    return { records: this.journal.take(), replies, events: this.notifier.take() }
+    const effects = { records: this.journal.take(), replies, events: this.notifier.take() }
+    if (ofQueues === undefined) return effects
+    return { ...effects, records: [...effects.records, ...ofQueues.records], notes: ofQueues.notes }
   }
 
   close(): void {
     this.store.close()
+    this.queues.close()
   }
 
   walk(cursor: unknown, budgetBytes: number): WalkedSlice {
-    return this.store.walk(cursor, budgetBytes)
+    const unstored = this.queues.takeRecords()
+    const slice = this.store.walk(cursor, budgetBytes, () => this.queues.liveRecords())
+    return { records: [...unstored, ...slice.records], cursor: slice.cursor }
   }
 
   dump(): string {
-    return this.store.dump()
+    return [this.store.dump(), ...this.queues.dump().sort()].join('\n')
   }
 
   private setClock(nowMs: number, steadyMs: number): void {
@@ -239,6 +270,7 @@ export class GroupCoordinator implements Machine {
     if (region.role !== 'primary' && !outsidePrimary.has(request.api)) {
       throw new StreamBusError('NOT_PRIMARY', `this cluster is ${roleText(region)}; groups run in the primary region`)
     }
+    if (isShareApi(request.api)) return this.queues.answer(request)
     switch (request.api) {
       case restoreOffsets.api:
         return encode(restoreOffsets.response, {
@@ -316,7 +348,11 @@ export class GroupCoordinator implements Machine {
       const group = this.store.get(name)!
       return { group: name, state: stateOf(group), members: group.memberCount, kind: kindOf(group) }
     })
-    return firstPage(groups, most)
+    const all = [...groups, ...this.queues.infos(prefix, after, most + 2, visible)]
+    return firstPage(
+      all.sort((one, other) => (one.group < other.group ? -1 : 1)),
+      most,
+    )
   }
 
   private progress(id: string): GroupProgress {
@@ -335,12 +371,17 @@ export class GroupCoordinator implements Machine {
     this.replies.push({ callId, code: 0, message: '', body })
   }
 
-  private delete(callId: number, id: string): undefined {
+  private delete(callId: number, id: string): Uint8Array | undefined {
+    if (this.queues.has(id)) {
+      this.queues.delete(id)
+      return nothing
+    }
     const group = this.store.named(id)
     const count = group.presentCount
     if (count > 0) throw refusals.groupInUse(id, count)
     group.isDeleting = true
     this.work.doSoon(this.deleteAndReply(group, callId))
+    return undefined
   }
 
   /** In a primary, the request is a late one of a replaced archivist, and clients may have committed since. */

@@ -19,6 +19,8 @@ import type { Grant } from '../common/grant.js'
 
 export class GroupStore {
   readonly pending: PendingOffsets
+  /** A name belongs to a consumer group or to a queue, never to both. */
+  isQueue: (id: string) => boolean = () => false
   private readonly topics: TopicView
   private readonly journal: PendingRecords
   private readonly hostOf: (id: string) => GroupHost
@@ -71,7 +73,7 @@ export class GroupStore {
   /** Throws GROUP_ID_NOT_FOUND or COORDINATOR_NOT_AVAILABLE. */
   named(id: string): Group {
     const group = this.groups.get(id)
-    if (group === undefined) throw refusals.unknownGroup(id)
+    if (group === undefined) throw this.isQueue(id) ? refusals.isQueue(id) : refusals.unknownGroup(id)
     if (group.isDeleting) throw refusals.beingDeleted(id)
     return group
   }
@@ -97,8 +99,9 @@ export class GroupStore {
     return this.budget.size
   }
 
-  /** Throws GROUP_MAX_SIZE_REACHED. */
+  /** Throws GROUP_MAX_SIZE_REACHED, or GROUP_ID_NOT_FOUND if a queue has the name. */
   refuseWhenFull(id: string, principal: string): void {
+    if (this.isQueue(id)) throw refusals.isQueue(id)
     if (this.isFullFor(id, principal)) throw refusals.budgetExceededForMember(this.capacityBytes)
   }
 
@@ -227,13 +230,15 @@ export class GroupStore {
     }
   }
 
-  private *encodedRecords(): Generator<readonly MachineRecord[]> {
+  private *encodedRecords(others: () => Iterable<MachineRecord>): Generator<readonly MachineRecord[]> {
     for (const records of this.liveRecords()) yield records.map(encodeRecord)
     for (const record of this.pending.liveRecords()) yield [record]
+    for (const record of others()) yield [record]
   }
 
-  walk(cursor: unknown, budgetBytes: number): WalkedSlice {
-    const live = (cursor as Generator<readonly MachineRecord[]> | undefined) ?? this.encodedRecords()
+  /** `others` yields the live records of those who share the log. */
+  walk(cursor: unknown, budgetBytes: number, others: () => Iterable<MachineRecord>): WalkedSlice {
+    const live = (cursor as Generator<readonly MachineRecord[]> | undefined) ?? this.encodedRecords(others)
     const records: MachineRecord[] = []
     for (let sizeBytes = 0; sizeBytes < budgetBytes; ) {
       const next = live.next()

@@ -31,6 +31,11 @@ export const refusals = {
   unknownGroup: (group: string): StreamBusError =>
     new StreamBusError('GROUP_ID_NOT_FOUND', `there is no group ${shown(group)}`),
 
+  isQueue: (group: string): StreamBusError =>
+    new StreamBusError('GROUP_ID_NOT_FOUND', `${shown(group)} is a queue or share group, not a consumer group`, {
+      remedy: 'See `streambus queue describe`, or choose another name for the consumer group.',
+    }),
+
   groupInUse: (group: string, members: number): StreamBusError =>
     new StreamBusError('NON_EMPTY_GROUP', `group ${shown(group)} has ${members} member${members === 1 ? '' : 's'}`),
 

@@ -34,6 +34,7 @@ export class TransactionRequests {
     const { commit, instanceId } = asked
     const { group } = commit
     checkGroupName(group)
+    if (store.isQueue(group)) throw refusals.isQueue(group)
     const fence = asked.isKafka
       ? this.kafka.fenceInTransaction({ ...commit, instanceId }, request)
       : this.offsets.fenceOf(request, commit)

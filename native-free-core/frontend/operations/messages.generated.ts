@@ -27,6 +27,7 @@ import { deleteRecords, listOffsets } from './offsets.js'
 import { ping } from './ping.js'
 import { describePipeline, reportFlow } from './pipeline.js'
 import { produce } from './produce.js'
+import { openQueue, takeJobs, settleJobs, renewJobs, describeQueue, listQueues, explainJob, configureQueue, resetQueue, redriveJobs } from './queues.js'
 import { describeRows, changeRows } from './rows.js'
 import { subscribeFiltered, subscribeDecoded } from './subscribe-filtered.js'
 import { subscribe } from './subscribe.js'
@@ -101,5 +102,15 @@ export const messages: readonly Message[] = [
   endTransaction,
   listTransactions,
   abortTransaction,
+  openQueue,
+  takeJobs,
+  settleJobs,
+  renewJobs,
+  describeQueue,
+  listQueues,
+  explainJob,
+  configureQueue,
+  resetQueue,
+  redriveJobs,
   acceptCodecs,
 ]

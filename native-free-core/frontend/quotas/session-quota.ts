@@ -54,6 +54,7 @@ const neverHeld: ReadonlySet<number> = new Set([
   Api.Ping,
   Api.GroupHeartbeat,
   Api.SyncGroup,
+  Api.RenewJobs,
   Api.DescribeRows,
   Api.ChangeRows,
 ])
@@ -78,7 +79,7 @@ const resumeIntervalMs = 20
 
 function workOf(api: number): WorkKind {
   if (api === Api.Produce || api === Api.PutKey) return 'produce'
-  return api === Api.GetKey || api === Api.ListKeys ? 'consume' : 'other'
+  return api === Api.GetKey || api === Api.ListKeys || api === Api.TakeJobs ? 'consume' : 'other'
 }
 
 function laneNameOf(api: number): WorkKind {

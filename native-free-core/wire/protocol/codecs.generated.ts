@@ -548,7 +548,7 @@ export interface GroupInfo {
   readonly state: string
   /** The number of members. */
   readonly members: number
-  /** consumer, name, offsets, or classic with a protocol type: see DescribeGroup. */
+  /** consumer, name, offsets, or classic with a protocol type: see DescribeGroup. share: a queue. */
   readonly kind: string
 }
 
@@ -565,6 +565,123 @@ export function readGroupInfo(reader: ByteReader): GroupInfo {
     state: reader.string(),
     members: reader.i32(),
     kind: reader.string(),
+  }
+}
+
+/** Struct JobSettlement. */
+export interface JobSettlement {
+  /** The partition's number in its topic. */
+  readonly partition: number
+  /** The first job. */
+  readonly offset: number
+  /** How many jobs from there on. All must have this lock. */
+  readonly count: number
+  /** As the take gave it. */
+  readonly lock: number
+  /** 0: done. 1: failed, try again. 2: failed for good. 3: renew the lock. 4: not begun, so the attempt doesn't count. */
+  readonly outcome: number
+  /** With outcome 1: how long to wait, up to a day. -1: the queue's backoff. */
+  readonly delayMs: number
+  /** Why it failed. The broker keeps the first 1000 characters. */
+  readonly reason: string
+}
+
+export function writeJobSettlement(writer: ByteWriter, value: JobSettlement): void {
+  writer.i32(value.partition)
+  writer.i64(value.offset)
+  writer.u32(value.count)
+  writer.i64(value.lock)
+  writer.u8(value.outcome)
+  writer.i32(value.delayMs)
+  writer.string(value.reason)
+}
+
+export function readJobSettlement(reader: ByteReader): JobSettlement {
+  return {
+    partition: reader.i32(),
+    offset: reader.i64(),
+    count: reader.u32(),
+    lock: reader.i64(),
+    outcome: reader.u8(),
+    delayMs: reader.i32(),
+    reason: reader.string(),
+  }
+}
+
+/** Struct LockedJobs. */
+export interface LockedJobs {
+  /** The first job. */
+  readonly offset: number
+  /** How many jobs from there on. */
+  readonly count: number
+  /** 1 for the first attempt. */
+  readonly attempt: number
+  /** Settling these jobs needs this number. */
+  readonly lock: number
+}
+
+export function writeLockedJobs(writer: ByteWriter, value: LockedJobs): void {
+  writer.i64(value.offset)
+  writer.u32(value.count)
+  writer.u32(value.attempt)
+  writer.i64(value.lock)
+}
+
+export function readLockedJobs(reader: ByteReader): LockedJobs {
+  return {
+    offset: reader.i64(),
+    count: reader.u32(),
+    attempt: reader.u32(),
+    lock: reader.i64(),
+  }
+}
+
+/** Struct TakenJobs. */
+export interface TakenJobs {
+  /** The partition's number in its topic. */
+  readonly partition: number
+  /** The jobs, ordered by offset. */
+  readonly locks: readonly LockedJobs[]
+  /** Uncompressed batches with exactly their records, in the same order. */
+  readonly batches: Uint8Array
+}
+
+export function writeTakenJobs(writer: ByteWriter, value: TakenJobs): void {
+  writer.i32(value.partition)
+  writer.count(value.locks.length)
+  for (const item of value.locks) writeLockedJobs(writer, item)
+  writer.blob(value.batches)
+}
+
+export function readTakenJobs(reader: ByteReader): TakenJobs {
+  return {
+    partition: reader.i32(),
+    locks: readArray(reader, () => readLockedJobs(reader)),
+    batches: reader.blob(),
+  }
+}
+
+/** Struct FailedJob. */
+export interface FailedJob {
+  /** The partition's number in its topic. */
+  readonly partition: number
+  /** The job's offset. */
+  readonly offset: number
+  /** Its timestamp, to tell it from another record at that offset. -1: any. */
+  readonly timestampMs: number
+}
+
+export function writeFailedJob(writer: ByteWriter, value: FailedJob): void {
+  writer.i32(value.partition)
+  writer.i64(value.offset)
+  writer.i64(value.timestampMs)
+}
+
+export function readFailedJob(reader: ByteReader): FailedJob {
+  return {
+    partition: reader.i32(),
+    offset: reader.i64(),
+    timestampMs: reader.i64(),
   }
 }
 
@@ -4064,6 +4181,458 @@ export function readAbortTransactionResponse(_reader: ByteReader): AbortTransact
   return {}
 }
 
+/** Creates a queue, its topic and its dead-letter topic, as far as they are missing. A worker needs the right to read the group and the topic. Without those rights, a program that only adds jobs gets just the topic. */
+export interface OpenQueueRequest {
+  /** The queue's name, which is that of its share group. */
+  readonly group: string
+  /** The topic that has its jobs. */
+  readonly topic: string
+  /** For a topic that has to be created. */
+  readonly partitions: number
+  /** The sender will take jobs. */
+  readonly isWorker: boolean
+  /** They apply for the queue's first worker, or with the right alterConfigs. */
+  readonly settings: readonly ConfigEntry[]
+}
+
+export function writeOpenQueueRequest(writer: ByteWriter, value: OpenQueueRequest): void {
+  writer.string(value.group)
+  writer.string(value.topic)
+  writer.i32(value.partitions)
+  writer.bool(value.isWorker)
+  writer.count(value.settings.length)
+  for (const item of value.settings) writeConfigEntry(writer, item)
+}
+
+export function readOpenQueueRequest(reader: ByteReader): OpenQueueRequest {
+  return {
+    group: reader.string(),
+    topic: reader.string(),
+    partitions: reader.i32(),
+    isWorker: reader.bool(),
+    settings: readArray(reader, () => readConfigEntry(reader)),
+  }
+}
+
+/** The answer to OpenQueue. */
+export interface OpenQueueResponse {
+  /** An OpenedQueue of the API reference, in UTF-8. */
+  readonly json: Uint8Array
+}
+
+export function writeOpenQueueResponse(writer: ByteWriter, value: OpenQueueResponse): void {
+  writer.blob(value.json)
+}
+
+export function readOpenQueueResponse(reader: ByteReader): OpenQueueResponse {
+  return {
+    json: reader.blob(),
+  }
+}
+
+/** Settles jobs, then locks others for the worker and returns them. It needs the right to read the topic. */
+export interface TakeJobsRequest {
+  /** The queue's name, which is that of its share group. */
+  readonly group: string
+  /** The topic that has its jobs. */
+  readonly topic: string
+  /** An id that the worker has chosen, and no other uses: 1 to 100 characters. */
+  readonly worker: string
+  /** What has become of jobs: at most 1000 entries. */
+  readonly settlements: readonly JobSettlement[]
+  /** How many to return at most: 1 to 1000. */
+  readonly maxJobs: number
+  /** About how many bytes to return at most. The first job may be larger. 0: maxFetchBytes. */
+  readonly maxBytes: number
+  /** How long to wait for a job, up to maxFetchWaitMs. */
+  readonly waitMs: number
+  /** How long the locks last: a second to 12 hours. 0: the queue's setting. */
+  readonly lockMs: number
+  /** Counts the worker's takes from 1. Repeat it after a failure, to get the jobs of a lost answer. 0: no repeats. */
+  readonly number: number
+}
+
+export function writeTakeJobsRequest(writer: ByteWriter, value: TakeJobsRequest): void {
+  writer.string(value.group)
+  writer.string(value.topic)
+  writer.string(value.worker)
+  writer.count(value.settlements.length)
+  for (const item of value.settlements) writeJobSettlement(writer, item)
+  writer.u32(value.maxJobs)
+  writer.u32(value.maxBytes)
+  writer.u32(value.waitMs)
+  writer.u32(value.lockMs)
+  writer.i32(value.number)
+}
+
+export function readTakeJobsRequest(reader: ByteReader): TakeJobsRequest {
+  return {
+    group: reader.string(),
+    topic: reader.string(),
+    worker: reader.string(),
+    settlements: readArray(reader, () => readJobSettlement(reader)),
+    maxJobs: reader.u32(),
+    maxBytes: reader.u32(),
+    waitMs: reader.u32(),
+    lockMs: reader.u32(),
+    number: reader.i32(),
+  }
+}
+
+/** The answer to TakeJobs. */
+export interface TakeJobsResponse {
+  /** The indexes of the settlements that changed nothing, because their lock had ended. */
+  readonly stale: readonly number[]
+  /** How long the locks last. */
+  readonly lockMs: number
+  /** The jobs, by partition. */
+  readonly taken: readonly TakenJobs[]
+}
+
+export function writeTakeJobsResponse(writer: ByteWriter, value: TakeJobsResponse): void {
+  writer.count(value.stale.length)
+  for (const item of value.stale) writer.u32(item)
+  writer.u32(value.lockMs)
+  writer.count(value.taken.length)
+  for (const item of value.taken) writeTakenJobs(writer, item)
+}
+
+export function readTakeJobsResponse(reader: ByteReader): TakeJobsResponse {
+  return {
+    stale: readArray(reader, () => reader.u32()),
+    lockMs: reader.u32(),
+    taken: readArray(reader, () => readTakenJobs(reader)),
+  }
+}
+
+/** Reports what has become of jobs. That is stored before the answer. It needs the right to read the topic. */
+export interface SettleJobsRequest {
+  /** The queue's name, which is that of its share group. */
+  readonly group: string
+  /** The topic that has its jobs. */
+  readonly topic: string
+  /** An id that the worker has chosen, and no other uses: 1 to 100 characters. */
+  readonly worker: string
+  /** What has become of jobs: at most 1000 entries. */
+  readonly settlements: readonly JobSettlement[]
+  /** Answers the worker's takes that wait in this broker. */
+  readonly endsWait: boolean
+  /** The worker stops. Its other jobs go back without an attempt. */
+  readonly isLeaving: boolean
+}
+
+export function writeSettleJobsRequest(writer: ByteWriter, value: SettleJobsRequest): void {
+  writer.string(value.group)
+  writer.string(value.topic)
+  writer.string(value.worker)
+  writer.count(value.settlements.length)
+  for (const item of value.settlements) writeJobSettlement(writer, item)
+  writer.bool(value.endsWait)
+  writer.bool(value.isLeaving)
+}
+
+export function readSettleJobsRequest(reader: ByteReader): SettleJobsRequest {
+  return {
+    group: reader.string(),
+    topic: reader.string(),
+    worker: reader.string(),
+    settlements: readArray(reader, () => readJobSettlement(reader)),
+    endsWait: reader.bool(),
+    isLeaving: reader.bool(),
+  }
+}
+
+/** The answer to SettleJobs. */
+export interface SettleJobsResponse {
+  /** The indexes of the settlements that changed nothing, because their lock had ended. */
+  readonly stale: readonly number[]
+}
+
+export function writeSettleJobsResponse(writer: ByteWriter, value: SettleJobsResponse): void {
+  writer.count(value.stale.length)
+  for (const item of value.stale) writer.u32(item)
+}
+
+export function readSettleJobsResponse(reader: ByteReader): SettleJobsResponse {
+  return {
+    stale: readArray(reader, () => reader.u32()),
+  }
+}
+
+/** Extends all locks of a worker. It stores nothing, and may be repeated as it is. */
+export interface RenewJobsRequest {
+  /** The queue's name, which is that of its share group. */
+  readonly group: string
+  /** An id that the worker has chosen, and no other uses: 1 to 100 characters. */
+  readonly worker: string
+  /** How long they last from now: a second to 12 hours. 0: as long as at their take. */
+  readonly lockMs: number
+  /** No lock lasts longer than this after its take. 0: no limit. */
+  readonly timeoutMs: number
+}
+
+export function writeRenewJobsRequest(writer: ByteWriter, value: RenewJobsRequest): void {
+  writer.string(value.group)
+  writer.string(value.worker)
+  writer.u32(value.lockMs)
+  writer.u32(value.timeoutMs)
+}
+
+export function readRenewJobsRequest(reader: ByteReader): RenewJobsRequest {
+  return {
+    group: reader.string(),
+    worker: reader.string(),
+    lockMs: reader.u32(),
+    timeoutMs: reader.u32(),
+  }
+}
+
+/** The answer to RenewJobs. */
+export interface RenewJobsResponse {
+  /** How many jobs the worker has. */
+  readonly jobs: number
+}
+
+export function writeRenewJobsResponse(writer: ByteWriter, value: RenewJobsResponse): void {
+  writer.u32(value.jobs)
+}
+
+export function readRenewJobsResponse(reader: ByteReader): RenewJobsResponse {
+  return {
+    jobs: reader.u32(),
+  }
+}
+
+/** Returns a queue's counts, settings and partitions, for the topics that you may see. */
+export interface DescribeQueueRequest {
+  /** The queue's name, which is that of its share group. */
+  readonly group: string
+}
+
+export function writeDescribeQueueRequest(writer: ByteWriter, value: DescribeQueueRequest): void {
+  writer.string(value.group)
+}
+
+export function readDescribeQueueRequest(reader: ByteReader): DescribeQueueRequest {
+  return {
+    group: reader.string(),
+  }
+}
+
+/** The answer to DescribeQueue. */
+export interface DescribeQueueResponse {
+  /** A QueueDescription of the API reference, in UTF-8. */
+  readonly json: Uint8Array
+}
+
+export function writeDescribeQueueResponse(writer: ByteWriter, value: DescribeQueueResponse): void {
+  writer.blob(value.json)
+}
+
+export function readDescribeQueueResponse(reader: ByteReader): DescribeQueueResponse {
+  return {
+    json: reader.blob(),
+  }
+}
+
+/** Returns a page of the queues that you may see, by name, with their counts. */
+export interface ListQueuesRequest {
+  /** What their names begin with. */
+  readonly prefix: string
+  /** The last page's next, or empty. */
+  readonly after: string
+  /** How many to return at most: 1 to 200. 0: 200. */
+  readonly limit: number
+}
+
+export function writeListQueuesRequest(writer: ByteWriter, value: ListQueuesRequest): void {
+  writer.string(value.prefix)
+  writer.string(value.after)
+  writer.u32(value.limit)
+}
+
+export function readListQueuesRequest(reader: ByteReader): ListQueuesRequest {
+  return {
+    prefix: reader.string(),
+    after: reader.string(),
+    limit: reader.u32(),
+  }
+}
+
+/** The answer to ListQueues. */
+export interface ListQueuesResponse {
+  /** `queues`, a list of QueueSummary, and `next`, which is empty at the end. */
+  readonly json: Uint8Array
+}
+
+export function writeListQueuesResponse(writer: ByteWriter, value: ListQueuesResponse): void {
+  writer.blob(value.json)
+}
+
+export function readListQueuesResponse(reader: ByteReader): ListQueuesResponse {
+  return {
+    json: reader.blob(),
+  }
+}
+
+/** Says why a job waits. It needs the right to read the topic. */
+export interface ExplainJobRequest {
+  /** The queue's name, which is that of its share group. */
+  readonly group: string
+  /** The topic that has its jobs. */
+  readonly topic: string
+  /** The partition's number in its topic. */
+  readonly partition: number
+  /** The job's offset. */
+  readonly offset: number
+}
+
+export function writeExplainJobRequest(writer: ByteWriter, value: ExplainJobRequest): void {
+  writer.string(value.group)
+  writer.string(value.topic)
+  writer.i32(value.partition)
+  writer.i64(value.offset)
+}
+
+export function readExplainJobRequest(reader: ByteReader): ExplainJobRequest {
+  return {
+    group: reader.string(),
+    topic: reader.string(),
+    partition: reader.i32(),
+    offset: reader.i64(),
+  }
+}
+
+/** The answer to ExplainJob. */
+export interface ExplainJobResponse {
+  /** A JobExplanation of the API reference, in UTF-8. */
+  readonly json: Uint8Array
+}
+
+export function writeExplainJobResponse(writer: ByteWriter, value: ExplainJobResponse): void {
+  writer.blob(value.json)
+}
+
+export function readExplainJobResponse(reader: ByteReader): ExplainJobResponse {
+  return {
+    json: reader.blob(),
+  }
+}
+
+/** Changes settings of a queue, which need not exist yet. A missing dead-letter topic is created. */
+export interface ConfigureQueueRequest {
+  /** The queue's name, which is that of its share group. */
+  readonly group: string
+  /** Settings of the queue. An empty value is the default. */
+  readonly settings: readonly ConfigEntry[]
+}
+
+export function writeConfigureQueueRequest(writer: ByteWriter, value: ConfigureQueueRequest): void {
+  writer.string(value.group)
+  writer.count(value.settings.length)
+  for (const item of value.settings) writeConfigEntry(writer, item)
+}
+
+export function readConfigureQueueRequest(reader: ByteReader): ConfigureQueueRequest {
+  return {
+    group: reader.string(),
+    settings: readArray(reader, () => readConfigEntry(reader)),
+  }
+}
+
+/** The answer to ConfigureQueue. */
+export interface ConfigureQueueResponse {
+  /** All settings in force. */
+  readonly settings: readonly ConfigEntry[]
+}
+
+export function writeConfigureQueueResponse(writer: ByteWriter, value: ConfigureQueueResponse): void {
+  writer.count(value.settings.length)
+  for (const item of value.settings) writeConfigEntry(writer, item)
+}
+
+export function readConfigureQueueResponse(reader: ByteReader): ConfigureQueueResponse {
+  return {
+    settings: readArray(reader, () => readConfigEntry(reader)),
+  }
+}
+
+/** Makes a queue without workers forget its jobs of a topic, and begin again. It needs the right to read the topic. */
+export interface ResetQueueRequest {
+  /** The queue's name, which is that of its share group. */
+  readonly group: string
+  /** The topic that has its jobs. */
+  readonly topic: string
+  /** Where to begin: at a time, at the end (-1) or at the start (-2). */
+  readonly timestampMs: number
+}
+
+export function writeResetQueueRequest(writer: ByteWriter, value: ResetQueueRequest): void {
+  writer.string(value.group)
+  writer.string(value.topic)
+  writer.i64(value.timestampMs)
+}
+
+export function readResetQueueRequest(reader: ByteReader): ResetQueueRequest {
+  return {
+    group: reader.string(),
+    topic: reader.string(),
+    timestampMs: reader.i64(),
+  }
+}
+
+/** The answer to ResetQueue. */
+export type ResetQueueResponse = Readonly<Record<never, never>>
+
+export function writeResetQueueResponse(_writer: ByteWriter, _value: ResetQueueResponse): void {
+}
+
+export function readResetQueueResponse(_reader: ByteReader): ResetQueueResponse {
+  return {}
+}
+
+/** Gives finished jobs all their attempts again, at their original offsets. It needs the right to read the topic. */
+export interface RedriveJobsRequest {
+  /** The queue's name, which is that of its share group. */
+  readonly group: string
+  /** The topic that has its jobs. */
+  readonly topic: string
+  /** At most 1000. */
+  readonly jobs: readonly FailedJob[]
+}
+
+export function writeRedriveJobsRequest(writer: ByteWriter, value: RedriveJobsRequest): void {
+  writer.string(value.group)
+  writer.string(value.topic)
+  writer.count(value.jobs.length)
+  for (const item of value.jobs) writeFailedJob(writer, item)
+}
+
+export function readRedriveJobsRequest(reader: ByteReader): RedriveJobsRequest {
+  return {
+    group: reader.string(),
+    topic: reader.string(),
+    jobs: readArray(reader, () => readFailedJob(reader)),
+  }
+}
+
+/** The answer to RedriveJobs. */
+export interface RedriveJobsResponse {
+  /** For each job: sent; missing if the topic no longer has it; or full if the queue has no space for it now. */
+  readonly outcomes: readonly string[]
+}
+
+export function writeRedriveJobsResponse(writer: ByteWriter, value: RedriveJobsResponse): void {
+  writer.count(value.outcomes.length)
+  for (const item of value.outcomes) writer.string(item)
+}
+
+export function readRedriveJobsResponse(reader: ByteReader): RedriveJobsResponse {
+  return {
+    outcomes: readArray(reader, () => reader.string()),
+  }
+}
+
 /** Says which compressed batches this connection can read. The broker unpacks others before it sends them. */
 export interface AcceptCodecsRequest {
   /** gzip, snappy, lz4, zstd. */
@@ -4167,6 +4736,16 @@ export const Api = {
   EndTransaction: 122,
   ListTransactions: 123,
   AbortTransaction: 124,
+  OpenQueue: 190,
+  TakeJobs: 191,
+  SettleJobs: 192,
+  RenewJobs: 193,
+  DescribeQueue: 194,
+  ListQueues: 195,
+  ExplainJob: 196,
+  ConfigureQueue: 197,
+  ResetQueue: 198,
+  RedriveJobs: 199,
   AcceptCodecs: 49,
 } as const
 
@@ -4248,5 +4827,15 @@ export const codecs = {
   EndTransaction: { request: { write: writeEndTransactionRequest, read: readEndTransactionRequest }, response: { write: writeEndTransactionResponse, read: readEndTransactionResponse } },
   ListTransactions: { request: { write: writeListTransactionsRequest, read: readListTransactionsRequest }, response: { write: writeListTransactionsResponse, read: readListTransactionsResponse } },
   AbortTransaction: { request: { write: writeAbortTransactionRequest, read: readAbortTransactionRequest }, response: { write: writeAbortTransactionResponse, read: readAbortTransactionResponse } },
+  OpenQueue: { request: { write: writeOpenQueueRequest, read: readOpenQueueRequest }, response: { write: writeOpenQueueResponse, read: readOpenQueueResponse } },
+  TakeJobs: { request: { write: writeTakeJobsRequest, read: readTakeJobsRequest }, response: { write: writeTakeJobsResponse, read: readTakeJobsResponse } },
+  SettleJobs: { request: { write: writeSettleJobsRequest, read: readSettleJobsRequest }, response: { write: writeSettleJobsResponse, read: readSettleJobsResponse } },
+  RenewJobs: { request: { write: writeRenewJobsRequest, read: readRenewJobsRequest }, response: { write: writeRenewJobsResponse, read: readRenewJobsResponse } },
+  DescribeQueue: { request: { write: writeDescribeQueueRequest, read: readDescribeQueueRequest }, response: { write: writeDescribeQueueResponse, read: readDescribeQueueResponse } },
+  ListQueues: { request: { write: writeListQueuesRequest, read: readListQueuesRequest }, response: { write: writeListQueuesResponse, read: readListQueuesResponse } },
+  ExplainJob: { request: { write: writeExplainJobRequest, read: readExplainJobRequest }, response: { write: writeExplainJobResponse, read: readExplainJobResponse } },
+  ConfigureQueue: { request: { write: writeConfigureQueueRequest, read: readConfigureQueueRequest }, response: { write: writeConfigureQueueResponse, read: readConfigureQueueResponse } },
+  ResetQueue: { request: { write: writeResetQueueRequest, read: readResetQueueRequest }, response: { write: writeResetQueueResponse, read: readResetQueueResponse } },
+  RedriveJobs: { request: { write: writeRedriveJobsRequest, read: readRedriveJobsRequest }, response: { write: writeRedriveJobsResponse, read: readRedriveJobsResponse } },
   AcceptCodecs: { request: { write: writeAcceptCodecsRequest, read: readAcceptCodecsRequest }, response: { write: writeAcceptCodecsResponse, read: readAcceptCodecsResponse } },
 } as const

@@ -86,6 +86,9 @@ const entry = { key: 'maxConnections', value: '20000', source: 'set while runnin
 
 const groupPartition = { topicId, partition: 0 }
 const assigned = { ...groupPartition, offset: 1005, leaderEpoch: 3, metadata: '' }
+const queue = { group: 'emails', topic: 'emails' }
+const settlement = { partition: 0, offset: 7, count: 1, lock: 500, outcome: 1, delayMs: -1, reason: 'timed out' }
+const settling = { ...queue, worker: 'w1', settlements: [settlement] }
 const member = { group: 'shop', memberId: 'b5c3a4f2-7d7e-4b1a-9a51-0c8f3a1d2e4f', memberEpoch: 8 }
 
 export const exampleMessages: Examples = {
@@ -442,5 +445,34 @@ export const exampleMessages: Examples = {
   },
   ListTransactions: { request: { transactionalId: '' }, response: { json: bytesOf('7b7d') } },
   AbortTransaction: { request: { producerId: 1000, producerEpoch: 0 }, response: {} },
+  OpenQueue: {
+    request: { ...queue, partitions: 1, isWorker: true, settings: [{ name: 'queue.order', value: 'key' }] },
+    response: { json: bytesOf('7b7d') },
+  },
+  TakeJobs: {
+    request: { ...settling, maxJobs: 20, maxBytes: 0, waitMs: 10_000, lockMs: 10_000, number: 2 },
+    response: {
+      stale: [],
+      lockMs: 10_000,
+      taken: [{ partition: 0, locks: [{ offset: 8, count: 1, attempt: 1, lock: 501 }], batches: bytesOf('') }],
+    },
+  },
+  SettleJobs: { request: { ...settling, endsWait: false, isLeaving: true }, response: { stale: [0] } },
+  RenewJobs: {
+    request: { group: 'emails', worker: 'w1', lockMs: 10_000, timeoutMs: 300_000, idleMs: 0 },
+    response: { jobs: 3 },
+  },
+  DescribeQueue: { request: { group: 'emails' }, response: { json: bytesOf('7b7d') } },
+  ListQueues: { request: { prefix: '', after: '', limit: 0 }, response: { json: bytesOf('7b7d') } },
+  ExplainJob: { request: { ...queue, partition: 0, offset: 7 }, response: { json: bytesOf('7b7d') } },
+  ConfigureQueue: {
+    request: { group: 'emails', settings: [{ name: 'queue.backoff', value: '5s' }] },
+    response: { settings: [{ name: 'queue.backoff', value: '5s' }] },
+  },
+  ResetQueue: { request: { ...queue, timestampMs: -2 }, response: {} },
+  RedriveJobs: {
+    request: { ...queue, jobs: [{ partition: 0, offset: 7, timestampMs: -1 }] },
+    response: { outcomes: ['sent'] },
+  },
   AcceptCodecs: { request: { codecs: ['gzip'] }, response: {} },
 }

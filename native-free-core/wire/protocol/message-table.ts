@@ -115,6 +115,14 @@ const nextProducer = [
 const ofTransactions = ['PRODUCER_FENCED', 'INVALID_PRODUCER_ID_MAPPING', 'INVALID_TXN_STATE', 'TRANSACTION_ABORTABLE',
   'CONCURRENT_TRANSACTIONS', 'COORDINATOR_NOT_AVAILABLE', 'NOT_COORDINATOR'] as const
 const onTheWay = ['THROTTLING_QUOTA_EXCEEDED', 'SHUTTING_DOWN', ...noLeader] as const
+const queue = field('group', 'string', 'The queue\'s name, which is that of its share group.')
+const queueTopic = field('topic', 'string', 'The topic that has its jobs.')
+const worker = field('worker', 'string', 'An id that the worker has chosen, and no other uses: 1 to 100 characters.')
+const settlements = field('settlements', 'JobSettlement[]', 'What has become of jobs: at most 1000 entries.')
+const stale = field('stale', 'u32[]', 'The indexes of the settlements that changed nothing, because their lock had ended.')
+const queueSettings = field('settings', 'ConfigEntry[]', 'Settings of the queue. An empty value is the default.')
+const ofQueue = ['GROUP_ID_NOT_FOUND', 'REQUEST_TIMED_OUT', ...coordinator] as const
+const ofJobs = ['TOPIC_AUTHORIZATION_FAILED', 'UNKNOWN_TOPIC_OR_PARTITION', ...ofQueue] as const
 const placementVersion = field('placementVersion', 'i64', 'Increases when a partition may have moved.')
 const metadataChange = ['NOT_CONTROLLER', 'NOT_PRIMARY', 'REQUEST_TIMED_OUT', 'SHUTTING_DOWN',
   'THROTTLING_QUOTA_EXCEEDED'] as const
@@ -234,7 +242,33 @@ export const structRows: Readonly<Record<string, readonly FieldRow[]>> = {
     group,
     field('state', 'string', 'Empty, Assigning, Reconciling or Stable.'),
     field('members', 'i32', 'The number of members.'),
-    field('kind', 'string', 'consumer, name, offsets, or classic with a protocol type: see DescribeGroup.'),
+    field('kind', 'string', 'consumer, name, offsets, or classic with a protocol type: see DescribeGroup. share: a queue.'),
+  ],
+  JobSettlement: [
+    partitionNumber,
+    field('offset', 'i64', 'The first job.'),
+    field('count', 'u32', 'How many jobs from there on. All must have this lock.'),
+    field('lock', 'i64', 'As the take gave it.'),
+    field('outcome', 'u8', '0: done. 1: failed, try again. 2: failed for good. 3: renew the lock. 4: not begun, so '
+      + 'the attempt doesn\'t count.'),
+    field('delayMs', 'i32', 'With outcome 1: how long to wait, up to a day. -1: the queue\'s backoff.'),
+    field('reason', 'string', 'Why it failed. The broker keeps the first 1000 characters.'),
+  ],
+  LockedJobs: [
+    field('offset', 'i64', 'The first job.'),
+    field('count', 'u32', 'How many jobs from there on.'),
+    field('attempt', 'u32', '1 for the first attempt.'),
+    field('lock', 'i64', 'Settling these jobs needs this number.'),
+  ],
+  TakenJobs: [
+    partitionNumber,
+    field('locks', 'LockedJobs[]', 'The jobs, ordered by offset.'),
+    field('batches', 'bytes', 'Uncompressed batches with exactly their records, in the same order.'),
+  ],
+  FailedJob: [
+    partitionNumber,
+    field('offset', 'i64', 'The job\'s offset.'),
+    field('timestampMs', 'i64', 'Its timestamp, to tell it from another record at that offset. -1: any.'),
   ],
   TopicSummary: [
     topicName,
@@ -1196,6 +1230,117 @@ export const messageRows: Readonly<Record<string, MessageRow>> = {
       field('producerEpoch', 'i16', 'From ListTransactions.'),
     ],
     response: [], errors: ['INVALID_TXN_STATE', 'COORDINATOR_NOT_AVAILABLE', 'NOT_COORDINATOR', ...onTheWay],
+  },
+  OpenQueue: {
+    api: 190, kind: 'request', since: 5, operation: 'describe', resource: 'topic',
+    about: 'Creates a queue, its topic and its dead-letter topic, as far as they are missing. A worker needs the right '
+      + 'to read the group and the topic. Without those rights, a program that only adds jobs gets just the topic.',
+    fields: [
+      queue,
+      queueTopic,
+      field('partitions', 'i32', 'For a topic that has to be created.'),
+      field('isWorker', 'bool', 'The sender will take jobs.'),
+      field('settings', 'ConfigEntry[]', 'They apply for the queue\'s first worker, or with the right alterConfigs.'),
+    ],
+    response: [field('json', 'bytes', 'An OpenedQueue of the API reference, in UTF-8.')],
+    errors: ['GROUP_AUTHORIZATION_FAILED', 'INVALID_CONFIG', 'INVALID_TOPIC_EXCEPTION', 'INVALID_PARTITIONS',
+      'GROUP_MAX_SIZE_REACHED', 'NOT_CONTROLLER', ...ofQueue],
+  },
+  TakeJobs: {
+    api: 191, kind: 'request', since: 5, operation: 'read', resource: 'group',
+    about: 'Settles jobs, then locks others for the worker and returns them. It needs the right to read the topic.',
+    fields: [
+      queue,
+      queueTopic,
+      worker,
+      settlements,
+      field('maxJobs', 'u32', 'How many to return at most: 1 to 1000.'),
+      field('maxBytes', 'u32', 'About how many bytes to return at most. The first job may be larger. 0: maxFetchBytes.'),
+      field('waitMs', 'u32', 'How long to wait for a job, up to maxFetchWaitMs.'),
+      field('lockMs', 'u32', 'How long the locks last: a second to 12 hours. 0: the queue\'s setting.'),
+      field('number', 'i32', 'Counts the worker\'s takes from 1. Repeat it after a failure, to get the jobs of a lost '
+        + 'answer. 0: no repeats.'),
+    ],
+    response: [
+      stale,
+      field('lockMs', 'u32', 'How long the locks last.'),
+      field('taken', 'TakenJobs[]', 'The jobs, by partition.'),
+    ],
+    errors: [...new Set(['GROUP_MAX_SIZE_REACHED', 'UNSUPPORTED_COMPRESSION_TYPE', ...storage, ...ofJobs])],
+  },
+  SettleJobs: {
+    api: 192, kind: 'request', since: 5, operation: 'read', resource: 'group',
+    about: 'Reports what has become of jobs. That is stored before the answer. It needs the right to read the topic.',
+    fields: [
+      queue,
+      queueTopic,
+      worker,
+      settlements,
+      field('endsWait', 'bool', 'Answers the worker\'s takes that wait in this broker.'),
+      field('isLeaving', 'bool', 'The worker stops. Its other jobs go back without an attempt.'),
+    ],
+    response: [stale],
+    errors: ofJobs,
+  },
+  RenewJobs: {
+    api: 193, kind: 'request', since: 5, operation: 'read', resource: 'group',
+    about: 'Extends all locks of a worker. It stores nothing, and may be repeated as it is.',
+    fields: [
+      queue,
+      worker,
+      field('lockMs', 'u32', 'How long they last from now: a second to 12 hours. 0: as long as at their take.'),
+      field('timeoutMs', 'u32', 'No lock lasts longer than this after its take. 0: no limit.'),
+      field('idleMs', 'u32', 'Ignored. It lets the thread that repeats heartbeats repeat this message too.'),
+    ],
+    response: [field('jobs', 'u32', 'How many jobs the worker has.')],
+    errors: ofQueue,
+  },
+  DescribeQueue: {
+    api: 194, kind: 'request', since: 5, operation: 'describe', resource: 'group',
+    about: 'Returns a queue\'s counts, settings and partitions, for the topics that you may see.',
+    fields: [queue],
+    response: [field('json', 'bytes', 'A QueueDescription of the API reference, in UTF-8.')],
+    errors: ofQueue,
+  },
+  ListQueues: {
+    api: 195, kind: 'request', since: 5, operation: 'describe', resource: 'group',
+    about: 'Returns a page of the queues that you may see, by name, with their counts.',
+    fields: [
+      field('prefix', 'string', 'What their names begin with.'),
+      field('after', 'string', 'The last page\'s next, or empty.'),
+      field('limit', 'u32', 'How many to return at most: 1 to 200. 0: 200.'),
+    ],
+    response: [field('json', 'bytes', '`queues`, a list of QueueSummary, and `next`, which is empty at the end.')],
+    errors: ofQueue,
+  },
+  ExplainJob: {
+    api: 196, kind: 'request', since: 5, operation: 'describe', resource: 'group',
+    about: 'Says why a job waits. It needs the right to read the topic.',
+    fields: [queue, queueTopic, partitionNumber, field('offset', 'i64', 'The job\'s offset.')],
+    response: [field('json', 'bytes', 'A JobExplanation of the API reference, in UTF-8.')],
+    errors: [...new Set(['OFFSET_OUT_OF_RANGE', ...storage, ...ofJobs])],
+  },
+  ConfigureQueue: {
+    api: 197, kind: 'request', since: 5, operation: 'alterConfigs', resource: 'group',
+    about: 'Changes settings of a queue, which need not exist yet. A missing dead-letter topic is created.',
+    fields: [queue, queueSettings],
+    response: [field('settings', 'ConfigEntry[]', 'All settings in force.')],
+    errors: ['INVALID_CONFIG', 'TOPIC_AUTHORIZATION_FAILED', 'GROUP_MAX_SIZE_REACHED', 'NOT_CONTROLLER', ...ofQueue],
+  },
+  ResetQueue: {
+    api: 198, kind: 'request', since: 5, operation: 'read', resource: 'group',
+    about: 'Makes a queue without workers forget its jobs of a topic, and begin again. It needs the right to read the topic.',
+    fields: [queue, queueTopic, field('timestampMs', 'i64', 'Where to begin: at a time, at the end (-1) or at the start (-2).')],
+    response: [],
+    errors: ['NON_EMPTY_GROUP', 'GROUP_MAX_SIZE_REACHED', ...ofJobs],
+  },
+  RedriveJobs: {
+    api: 199, kind: 'request', since: 5, operation: 'read', resource: 'group',
+    about: 'Gives finished jobs all their attempts again, at their original offsets. It needs the right to read the topic.',
+    fields: [queue, queueTopic, field('jobs', 'FailedJob[]', 'At most 1000.')],
+    response: [field('outcomes', 'string[]', 'For each job: sent; missing if the topic no longer has it; or full if the '
+      + 'queue has no space for it now.')],
+    errors: [...new Set([...storage, ...ofJobs])],
   },
   AcceptCodecs: {
     api: 49, kind: 'request', since: 2, operation: 'none', resource: 'none',

@@ -1,9 +1,12 @@
 /**
- * The background work for the partitions that this broker leads: it writes the markers of transactions, expires
- * streams, and samples the lag of groups. The jobs reach the shards through main's rings, as requests of clients do.
+ * The background work for the partitions that this broker leads: it writes the markers of transactions, feeds queues,
+ * expires streams, and samples the lag of groups.
+ * The jobs reach the shards through main's rings, as requests of clients do.
  * Runs on: main. Touches: the rings, and other brokers through the forwarder.
  */
+import { hasQueues } from '#core/cluster/metadata/internal-topics.js'
 import type { FrontEndServices } from '#core/frontend/front-end-services.js'
+import { QueueFeeder } from './queue-feeder.js'
 import { StreamExpiryTimer } from './stream-expiry-timer.js'
 import { TransactionMarkerWriter } from './transaction-marker-writer.js'
 
@@ -18,6 +21,7 @@ export class LeaderJobs {
   private readonly historyIntervalMs: number | undefined
   private readonly streamExpiry: StreamExpiryTimer
   private readonly markers: TransactionMarkerWriter
+  private feeder: QueueFeeder | undefined
 
   /** Starts the jobs. The router must be running. */
   constructor(services: FrontEndServices, { warn, historyIntervalMs }: LeaderJobsOptions) {
@@ -25,23 +29,27 @@ export class LeaderJobs {
     this.historyIntervalMs = historyIntervalMs
     this.streamExpiry = new StreamExpiryTimer(services, warn)
     this.markers = new TransactionMarkerWriter(services)
-    this.markers.review()
+    this.imageChanged()
   }
 
   /** Call it about once a second. The jobs have no timer of their own, so that an idle broker wakes less often. */
   tick(): void {
-    this.markers.review()
+    this.imageChanged()
     void this.streamExpiry.tick()
     this.services.lagSampler.tick(this.historyIntervalMs)
     this.services.pipeline.writers.look(this.services.context.loop.nowMs())
   }
 
   imageChanged(): void {
+    const { context } = this.services
     this.markers.review()
+    if (hasQueues(context.cluster.image()) && !context.isStopping())
+      (this.feeder ??= new QueueFeeder(this.services)).review()
   }
 
-  /** Stops taking markers to write. The other two jobs end when the gateway begins to stop. */
+  /** Stops taking markers to write and queues to feed. The other two jobs end when the gateway begins to stop. */
   stop(): void {
     this.markers.stop()
+    this.feeder?.stop()
   }
 }

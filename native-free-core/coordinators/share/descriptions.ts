@@ -1,0 +1,268 @@
+/**
+ * What people see of a queue: its counts, its partitions, and why a job waits.
+ * Runs on: shard workers. Touches: nothing.
+ */
+import { effectiveQueueEntries } from '#core/base/config/queue-config.js'
+import { queueLimits } from '#core/base/config/queue-limits.js'
+import { hasDelays } from '#core/base/config/topic-config.js'
+import { countText, roundedSpanText } from '#core/base/text/quantities.js'
+import type { TopicImage } from '#core/cluster/metadata/metadata-image.js'
+import type {
+  JobCounts,
+  JobExplanation,
+  OldestJob,
+  OpenJob,
+  QueueDescription,
+  QueuePartition,
+  QueueSummary,
+} from '#core/wire/protocol/queue-documents.js'
+import type { Grant } from '../common/grant.js'
+import type { JobRun } from './job-run.js'
+import type { JobWindow } from './job-window.js'
+import { isBlockedByLetters } from './locks.js'
+import { type Asked, isBefore } from './messages.js'
+import type { ShareGroup } from './share-group.js'
+import type { ShareParts } from './share-parts.js'
+
+const shownJobs = 50
+/** The oldest waiting job is looked for among the next to be taken, and this many with the lowest offsets. */
+const searchedRuns = 256
+const countNames = {
+  ready: 'waiting',
+  behind: 'waiting',
+  locked: 'running',
+  backoff: 'retrying',
+  dying: 'dying',
+} as const
+
+type Answer = Omit<JobExplanation, 'id' | 'attempts'>
+type Shown = readonly (readonly [TopicImage, JobWindow])[]
+
+export class Descriptions {
+  private readonly parts: ShareParts
+
+  constructor(parts: ShareParts) {
+    this.parts = parts
+  }
+
+  private shownOf(group: ShareGroup, visible: Grant): Shown {
+    const topics = [...group.topics.keys()].flatMap((topicId) => this.parts.topics.topicById(topicId) ?? [])
+    return topics
+      .filter(({ name }) => visible.allowsStrictly(name))
+      .sort((one, other) => (one.name < other.name ? -1 : 1))
+      .flatMap((topic) => group.topics.get(topic.topicId)!.map((window) => [topic, window] as const))
+  }
+
+  summary(group: ShareGroup, visible: Grant, shown = this.shownOf(group, visible)): QueueSummary {
+    const { nowMs } = this.parts.clock
+    const { deadLetterTopic } = group.config
+    const counts = { waiting: 0, delayed: 0, running: 0, retrying: 0, dying: 0 }
+    let oldest: OldestJob | null = null
+    let [isEstimate, problem] = [false, '']
+    for (const [topic, window] of shown) {
+      const own = countsOf(window)
+      for (const name of Object.keys(counts) as (keyof JobCounts)[]) counts[name] += own[name]
+      for (const run of [window.ready.first, window.suspects.first, ...window.runs.slice(0, searchedRuns)]) {
+        if (run?.state !== 'ready' && run?.state !== 'behind') continue
+        const waitedMs = Math.max(0, Math.round(nowMs - (run.attempts > 0 ? run.atMs : run.timeMs)))
+        if (waitedMs > (oldest?.waitedMs ?? -1)) oldest = { topic: topic.name, id: idOf(window, run.offset), waitedMs }
+      }
+      const isBehind = window.cursors.delayedCount > 0 && window.feed.nextDueMs < nowMs - 1000
+      isEstimate ||= hasDelays(topic.configs) && (window.endOffset > window.cursors.offset || isBehind)
+      if (window.feed.problem !== '')
+        problem = `${topic.name}-${window.partition} can't be read: ${window.feed.problem}`
+    }
+    const isLetterTopicShown = deadLetterTopic !== '' && visible.allowsStrictly(deadLetterTopic)
+    if (counts.dying > 0 && group.letters.problem !== '') {
+      problem = `dead letters can't be stored${isLetterTopicShown ? `: ${group.letters.problem}` : ''}`
+    }
+    return {
+      group: group.id,
+      topics: [...new Set(shown.map(([{ name }]) => name))],
+      deadLetterTopic: isLetterTopicShown ? deadLetterTopic : '',
+      workers: group.workerCount,
+      ...counts,
+      ...group.totals,
+      oldest,
+      isEstimate,
+      problem,
+    }
+  }
+
+  describe(group: ShareGroup, visible: Grant): QueueDescription {
+    const shown = this.shownOf(group, visible)
+    const partitions = shown.map(([{ name: topic }, window]): QueuePartition => {
+      const { partition, cursors, runs } = window
+      const [startOffset, endOffset] = [runs[0]?.offset ?? cursors.offset, Math.max(window.endOffset, cursors.offset)]
+      return { topic, partition, startOffset, endOffset, ...countsOf(window) }
+    })
+    const members = Array.from(group.members, ([memberId, { facts }]) => {
+      const { epoch, clientId, address, rackId } = facts
+      return {
+        memberId,
+        epoch,
+        clientId,
+        address,
+        rackId,
+        topics: facts.topics.filter((name) => visible.allowsStrictly(name)),
+      }
+    })
+    const { epoch, entries } = group.facts
+    const details = { partitions, members, jobs: firstJobs(shown), warnings: this.warningsOf(group, shown) }
+    return { ...this.summary(group, visible, shown), epoch, settings: effectiveQueueEntries(entries), ...details }
+  }
+
+  private warningsOf(group: ShareGroup, shown: Shown): string[] {
+    const warnings = new Set<string>()
+    for (const [{ name, configs, partitions, topicId }, window] of shown) {
+      if ((configs['flush'] ?? 'commit') !== 'commit') {
+        warnings.add(`Topic ${name} has flush=${configs['flush']}, so a power cut can lose jobs. Set flush=commit.`)
+      }
+      if (group.topics.get(topicId)!.length < partitions.length) {
+        warnings.add(
+          `The queue doesn't read all partitions of ${name}, because it may have at most ${queueLimits.partitions}.`,
+        )
+      }
+      if (this.isFull(group, window)) {
+        warnings.add(
+          `The queue reads no more of ${name} until some of its ${countText(group.openCount)} open jobs are finished.`,
+        )
+      }
+      if (window.cursors.due.dueMs > this.parts.clock.nowMs + 60_000) {
+        warnings.add(`A broker's clock was ahead, so delayed jobs of ${name} take up the window while they wait.`)
+      }
+    }
+    if (group.totals.expired > 0) {
+      warnings.add(
+        `Its topics deleted ${countText(group.totals.expired)} of its jobs before they were finished. Check their retention.`,
+      )
+    }
+    return [...warnings].slice(0, 20)
+  }
+
+  private isFull(group: ShareGroup, { openCount, counts }: JobWindow): boolean {
+    const isShort = openCount >= queueLimits.minOpenJobs && this.parts.budget.isFullFor(group.facts.payer)
+    return counts.ready === 0 && (openCount >= group.windowShare || isShort)
+  }
+
+  explain(asked: Asked<'explain'>): JobExplanation {
+    const group = this.parts.named(asked.group)
+    const window = group.windowAt(asked)
+    const run = window?.runAt(asked.offset)
+    const answer =
+      window !== undefined && run !== undefined
+        ? this.ofOpen(group, window, run, asked.offset)
+        : this.ofOther(group, window, asked)
+    const error = run === undefined || run.reason === '' ? {} : { error: run.reason }
+    return { id: `${asked.partition}:${asked.offset}`, attempts: run?.attempts ?? 0, ...answer, ...error }
+  }
+
+  private ofOpen(group: ShareGroup, window: JobWindow, run: JobRun, offset: number): Answer {
+    const { nowMs } = this.parts.clock
+    const { atMs, attempts, reason } = run
+    const failure = `attempt ${attempts} of ${group.config.maxAttempts} failed${reason === '' ? '' : `: ${reason}`}`
+    if (run.state === 'locked') {
+      const text = `attempt ${attempts} has run for ${roundedSpanText(Math.max(0, nowMs - atMs))} on worker ${run.worker}`
+      return { reason: 'running', text, atMs, worker: run.worker }
+    }
+    if (run.state === 'dying') {
+      const delay = group.letters.problem === '' ? 'is being stored' : "can't be stored; describe the queue to see why"
+      return { reason: 'deadLetter', text: `its dead letter ${delay}; ${failure}` }
+    }
+    if (run.state === 'backoff' && attempts === 0) return this.delayed(atMs)
+    if (run.state === 'backoff') {
+      return {
+        reason: 'backoff',
+        text: `next attempt in ${roundedSpanText(Math.max(0, atMs - nowMs))}; ${failure}`,
+        atMs,
+      }
+    }
+    if (run.state === 'behind') {
+      let head = run
+      while (head.before !== undefined) head = head.before
+      const behind = idOf(window, head.offset)
+      return { reason: 'behindKey', text: `behind job ${behind}, which has the same key`, behind }
+    }
+    if (group.hasWorkers && window.isSuspect(run)) {
+      return { reason: 'suspect', text: 'waits for an idle worker, to run alone, because its worker died or hung' }
+    }
+    const earlier = window.runs.filter(({ state, rank }) => state === 'ready' && rank < run.rank)
+    return this.inLine(
+      group,
+      window,
+      earlier.reduce((sum, { count }) => sum + count, offset - run.offset),
+    )
+  }
+
+  private ofOther(
+    group: ShareGroup,
+    window: JobWindow | undefined,
+    { offset, dueMs, isPending }: Asked<'explain'>,
+  ): Answer {
+    if (window === undefined) return { reason: 'noWorker', text: 'no worker has taken jobs from its partition yet' }
+    const { cursors, counts } = window
+    const isUnread = offset >= cursors.offset
+    const isAwaited = dueMs >= 0 && offset >= cursors.floorOffset && !isBefore({ dueMs, offset }, cursors.due)
+    if (!isUnread && !isAwaited) {
+      return {
+        reason: 'finished',
+        text: 'no longer in the queue: it is done or a dead letter, or the queue began after it',
+      }
+    }
+    const isCommitted =
+      group.config.isCommitted || hasDelays(this.parts.topics.topicById(window.topicId)?.configs ?? {})
+    if (isUnread && isPending && isCommitted) {
+      return { reason: 'openTransaction', text: 'in or behind an open transaction; see streambus transaction list' }
+    }
+    if (dueMs > this.parts.clock.nowMs) return this.delayed(dueMs)
+    if (group.hasWorkers && this.isFull(group, window)) {
+      const text = `not read yet, because ${countText(window.openCount)} jobs of its partition run, back off or wait for their key`
+      return { reason: 'windowFull', text }
+    }
+    return this.inLine(group, window, counts.ready + counts.behind + Math.max(0, offset - Math.max(0, cursors.offset)))
+  }
+
+  private delayed(atMs: number): Answer {
+    return { reason: 'delayed', text: `due in ${roundedSpanText(Math.max(0, atMs - this.parts.clock.nowMs))}`, atMs }
+  }
+
+  private inLine(group: ShareGroup, window: JobWindow, ahead: number): Answer {
+    if (!group.hasWorkers) return { reason: 'noWorker', text: 'the queue has no worker' }
+    if (isBlockedByLetters(group)) {
+      return { reason: 'deadLetter', text: 'the queue hands out nothing until its dead letters are stored' }
+    }
+    if (window.counts.locked >= group.config.maxLocks) {
+      const text = `${countText(window.counts.locked)} jobs of its partition run, which is share.partition.max.record.locks`
+      return { reason: 'locksTaken', text }
+    }
+    const text =
+      ahead === 0
+        ? 'next in line; all workers are busy'
+        : `${countText(ahead)} ${ahead === 1 ? 'job is' : 'jobs are'} ahead of it`
+    return { reason: 'queued', text, ahead }
+  }
+}
+
+function idOf({ partition }: JobWindow, offset: number): string {
+  return `${partition}:${offset}`
+}
+
+function countsOf({ counts, cursors, endOffset }: JobWindow): JobCounts {
+  const unread = cursors.offset < 0 ? 0 : Math.max(0, endOffset - cursors.offset)
+  const { ready, behind, locked: running, backoff: retrying, dying } = counts
+  return { waiting: ready + behind + unread, delayed: cursors.delayedCount, running, retrying, dying }
+}
+
+function firstJobs(shown: Shown): OpenJob[] {
+  const busy = shown.filter(([, { runs }]) => runs.length > 0).slice(0, shownJobs)
+  return busy.flatMap(([{ name: topic }, window]) => {
+    const jobs: OpenJob[] = []
+    const most = Math.floor(shownJobs / busy.length)
+    for (const { offset, count, state, attempts } of window.runs.slice(0, most)) {
+      for (let at = offset; at < offset + count && jobs.length < most && state !== 'done'; at++) {
+        jobs.push({ topic, id: idOf(window, at), state: countNames[state], attempts })
+      }
+    }
+    return jobs
+  })
+}

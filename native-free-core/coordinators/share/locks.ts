@@ -1,0 +1,337 @@
+/**
+ * Locks: hands jobs to workers, and decides what becomes of a job when its attempt ends.
+ * Runs on: shard workers. Touches: one queue.
+ *
+ *   ready --take--> locked --accept--> done
+ *     ^               | release, or the lock runs out
+ *     +--- backoff <--+--> dying --its letter is stored--> done      (rejected, or out of attempts)
+ */
+import { queueLimits } from '#core/base/config/queue-limits.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { shown } from '../common/names.js'
+import type { JobRun } from './job-run.js'
+import type { JobWindow } from './job-window.js'
+import {
+  type Answered,
+  type Asked,
+  type LockedRange,
+  maxRangesPerStep,
+  type Selection,
+  type Settled,
+  type Settlement,
+} from './messages.js'
+import { never, presenceMs, type ShareGroup, type Worker } from './share-group.js'
+import type { ShareParts } from './share-parts.js'
+
+/** Locks that end at nearly the same time are found by one pass over all locks. */
+const expiryPauseMs = 50
+const lostReason = 'its worker died or hung'
+
+type Taken = Map<JobWindow, LockedRange[]>
+
+export class Locks {
+  private readonly parts: ShareParts
+
+  constructor(parts: ShareParts) {
+    this.parts = parts
+  }
+
+  take(asked: Asked<'take'>): Answered<'take'> {
+    const group = this.parts.named(asked.group)
+    const { clock, topics } = this.parts
+    const isRenewal = ({ ranges }: Settlement): boolean => ranges.some((one) => one.outcome === 'renew' && one.lock < 0)
+    if (!group.config.mayRenew && asked.settlements.some(isRenewal)) {
+      throw new StreamBusError('INVALID_RECORD_STATE', `queue ${shown(group.id)} does not allow renewing locks`)
+    }
+    const unknown = asked.from.flatMap(({ topicId, partitions }) => {
+      // Kafka's members name their partitions, and get topics only by subscribing.
+      return partitions !== null || group.topics.has(topicId) ? [] : (topics.topicById(topicId) ?? [])
+    })
+    if (unknown.length > 0) this.parts.checkSpace(group, unknown)
+    for (const topic of unknown) group.addTopic(topic, clock.nowMs)
+    const lockMs = asked.lockMs || group.config.lockMs
+    const stale: number[] = []
+    for (const [index, one] of asked.settlements.entries())
+      if (!this.settle(group, asked.worker, one)) stale.push(index)
+    const taken: Taken = new Map()
+    if (asked.maxRecords > 0)
+      this.fill(group, group.workerNamed(asked.worker, clock.steadyMs), { ...asked, lockMs }, taken)
+    const parts = Array.from(taken, ([{ topicId, partition }, ranges]) => {
+      return { topicId, partition, ranges: ranges.sort((one, other) => one.offset - other.offset) }
+    })
+    return { stale, taken: parts, lockMs, hasMore: asked.maxRecords > 0 && hasWork(group) }
+  }
+
+  private fill(group: ShareGroup, worker: Worker, asked: Asked<'take'>, taken: Taken): void {
+    const { nowMs, steadyMs } = this.parts.clock
+    const windows = windowsIn(group, asked.from)
+    let isAlone = false
+    for (const [run, window] of worker.runs) {
+      isAlone ||= run.isAlone
+      if (asked.number === 0) break
+      if (run.takeNumber !== asked.number || !windows.includes(window)) continue
+      // The worker has not seen these jobs, so their time begins now.
+      run.lockedMs = steadyMs
+      run.deadlineMs = steadyMs + run.lockMs
+      addRange(taken, window, run)
+    }
+    if (isAlone || taken.size > 0 || isBlockedByLetters(group)) return
+    for (const window of windows) window.endBackoffs(nowMs)
+    if (this.takeSuspect(group, worker, windows, asked, taken)) return
+    let [left, rangesLeft] = [asked.maxRecords, maxRangesPerStep]
+    const first = group.takeCount++
+    for (let step = 0; step < windows.length && left > 0; step++) {
+      const window = windows[(first + step) % windows.length]!
+      for (let run = window.ready.first; run !== undefined && left > 0 && rangesLeft-- > 0; run = window.ready.first) {
+        const free = group.config.maxLocks - window.counts.locked
+        if (free <= 0) break
+        const count = Math.min(
+          run.count,
+          asked.finishesBatch && run.isBatch ? group.config.maxLocks : Math.min(left, free),
+        )
+        if (count === run.count) window.ready.pop()
+        addRange(taken, window, this.lock(group, window, window.split(run, count), worker, asked))
+        left -= count
+      }
+    }
+  }
+
+  /** Returns true if the worker must get nothing else: it has a suspect now, or is being drained for one. */
+  private takeSuspect(group: ShareGroup, worker: Worker, windows: JobWindow[], asked: Asked<'take'>, taken: Taken) {
+    const window = windows.find((one) => one.suspects.first !== undefined && one.counts.locked < group.config.maxLocks)
+    if (window === undefined) return false
+    if (worker.runs.size > 0) {
+      const { draining } = group
+      const isVacant = draining === undefined || draining.runs.size === 0
+      if (isVacant || this.parts.clock.steadyMs - draining.seenMs > presenceMs) group.draining = worker
+      return group.draining === worker
+    }
+    const run = window.suspects.first!
+    if (run.count === 1) window.suspects.pop()
+    const suspect = this.lock(group, window, window.split(run, 1), worker, asked)
+    suspect.isAlone = true
+    addRange(taken, window, suspect)
+    return true
+  }
+
+  private lock(group: ShareGroup, window: JobWindow, run: JobRun, worker: Worker, asked: Asked<'take'>): JobRun {
+    const { nowMs, steadyMs } = this.parts.clock
+    window.cursors.beginOffset = -1
+    run.attempts++
+    run.atMs = Math.floor(nowMs)
+    run.worker = worker.id
+    run.lock = window.cursors.serial++
+    run.lockMs = asked.lockMs
+    run.takeNumber = asked.number
+    run.lockedMs = steadyMs
+    run.deadlineMs = steadyMs + asked.lockMs
+    run.ending = 'lost'
+    window.move(run, 'locked', '')
+    worker.runs.set(run, window)
+    group.expireBy(run.deadlineMs)
+    return run
+  }
+
+  // ---- the end of an attempt
+
+  /** Returns false, and changes nothing, unless the worker has all the locks. */
+  private settle(group: ShareGroup, workerId: string, settlement: Settlement): boolean {
+    const window = group.windowAt(settlement)
+    if (window === undefined) return false
+    let endOffset = 0
+    for (const range of settlement.ranges) {
+      if (range.offset < endOffset || range.count <= 0 || !holds(window, workerId, range)) return false
+      endOffset = range.offset + range.count
+    }
+    for (const range of settlement.ranges) {
+      for (let offset = range.offset; offset < range.offset + range.count; ) {
+        const whole = window.runAt(offset)!
+        if (whole.offset < offset) this.splitLocked(group, window, whole, offset - whole.offset)
+        const run = this.splitLocked(group, window, whole, range.offset + range.count - offset)
+        offset = run.endOffset
+        this.end(group, window, run, range)
+      }
+    }
+    return true
+  }
+
+  private splitLocked(group: ShareGroup, window: JobWindow, run: JobRun, count: number): JobRun {
+    const front = window.split(run, count)
+    group.workers.get(run.worker)!.runs.set(front, window)
+    return front
+  }
+
+  private end(group: ShareGroup, window: JobWindow, run: JobRun, { outcome, delayMs, reason }: Settled): void {
+    if (outcome === 'renew') {
+      run.deadlineMs = this.parts.clock.steadyMs + run.lockMs
+      return
+    }
+    unlock(group, run)
+    if (outcome === 'giveBack') return giveBack(window, run)
+    run.losses = 0
+    if (outcome === 'release') return this.retry(group, window, run, reason, delayMs)
+    if (outcome === 'reject') return this.fail(group, window, run, reason || 'its worker rejected it')
+    if (outcome === 'gone') return this.expire(group, window, run)
+    group.totals.done += run.count
+    window.move(run, 'done')
+  }
+
+  private retry(group: ShareGroup, window: JobWindow, run: JobRun, reason: string, delayMs = -1): void {
+    const { maxAttempts, backoff } = group.config
+    if (run.attempts >= maxAttempts) return this.fail(group, window, run, reason || 'it has had all its attempts')
+    // Up to a quarter more keeps jobs that failed together from coming back together.
+    const jitter = 1 + (Math.imul(run.offset + run.attempts, 0x9e37_79b1) >>> 24) / 1024
+    const waitMs =
+      delayMs >= 0 ? delayMs : Math.min(backoff.maxMs, backoff.minMs * 2 ** Math.min(run.attempts - 1, 30) * jitter)
+    run.atMs = Math.ceil(this.parts.clock.nowMs + waitMs)
+    window.move(run, waitMs > 0 ? 'backoff' : 'ready', keptReason(group, reason))
+  }
+
+  private fail(group: ShareGroup, window: JobWindow, run: JobRun, reason: string): void {
+    if (group.config.deadLetterTopic === '') this.drop(group, window, run, reason)
+    else window.move(run, 'dying', keptReason(group, reason))
+  }
+
+  /** Finishes jobs that failed for good in a queue without a dead-letter topic. */
+  drop(group: ShareGroup, window: JobWindow, run: JobRun, reason: string): void {
+    group.totals.dropped += run.count
+    const what = `queue ${shown(group.id)} dropped ${this.textOf(window, run)}: ${shown(reason)}`
+    this.parts.note(`${what}. Set errors.deadletterqueue.topic.name to keep such jobs`)
+    window.move(run, 'done')
+  }
+
+  /** Finishes jobs whose records the log no longer has. */
+  expire(group: ShareGroup, window: JobWindow, run: JobRun): void {
+    if (run.state === 'locked') unlock(group, run)
+    this.countExpired(group, window, run)
+    window.move(run, 'done')
+  }
+
+  countExpired(group: ShareGroup, window: JobWindow, range: Pick<JobRun, 'offset' | 'count'>): void {
+    group.totals.expired += range.count
+    const what = `queue ${shown(group.id)} had not finished ${this.textOf(window, range)} when the topic deleted them`
+    this.parts.note(`${what}. Raise the topic's retention, or add workers`)
+  }
+
+  private textOf({ topicId, partition }: JobWindow, { offset, count }: Pick<JobRun, 'offset' | 'count'>): string {
+    const name = this.parts.topics.topicById(topicId)?.name ?? topicId
+    return `${count === 1 ? `offset ${offset}` : `offsets ${offset} to ${offset + count - 1}`} of ${name}-${partition}`
+  }
+
+  private lose(group: ShareGroup, window: JobWindow, run: JobRun): void {
+    const { isAlone, ending } = run
+    unlock(group, run)
+    if (ending === 'giveBack') return giveBack(window, run)
+    if (ending === 'release') return this.retry(group, window, run, '')
+    run.losses++
+    // Another job of that worker may be to blame, so a letter needs an attempt without company.
+    const { maxAttempts, deadLetterTopic } = group.config
+    const mayBeInnocent = run.attempts === maxAttempts && !isAlone && deadLetterTopic !== ''
+    if (mayBeInnocent) window.move(run, 'ready', lostReason)
+    else this.retry(group, window, run, lostReason)
+  }
+
+  // ---- time
+
+  renew({ group: id, worker: workerId, lockMs, timeoutMs }: Asked<'renew'>): number {
+    const group = this.parts.named(id)
+    const { steadyMs } = this.parts.clock
+    let count = 0
+    if (!group.workers.has(workerId)) return count
+    for (const run of group.workerNamed(workerId, steadyMs).runs.keys()) {
+      const limitMs = timeoutMs > 0 ? run.lockedMs + timeoutMs : never
+      if (run.deadlineMs > steadyMs) run.deadlineMs = Math.min(limitMs, steadyMs + (lockMs || run.lockMs))
+      group.expireBy(run.deadlineMs)
+      count += run.count
+    }
+    return count
+  }
+
+  leave({ group: id, worker: workerId, from, how }: Asked<'leave'>): Answered<'leave'> {
+    const group = this.parts.find(id)
+    const worker = group?.workers.get(workerId)
+    // A worker that has lost its connection may still run the job, so the next one of that key waits for the lock.
+    if (group === undefined || worker === undefined || (how === 'lost' && group.config.isOrdered)) return {}
+    const windows = from === null ? undefined : new Set(windowsIn(group, from))
+    for (const [run, window] of worker.runs) {
+      if (windows?.has(window) === false) continue
+      run.deadlineMs = -never
+      run.ending = how
+    }
+    worker.seenMs = -never
+    this.expireLocks(group)
+    return {}
+  }
+
+  /** Ends the locks that have run out, and forgets silent workers. Sets `expiryMs`. */
+  expireLocks(group: ShareGroup): void {
+    const { steadyMs } = this.parts.clock
+    let [nextMs, left] = [never, maxRangesPerStep]
+    for (const worker of group.workers.values()) {
+      for (const [run, window] of worker.runs) {
+        if (run.deadlineMs <= steadyMs && left-- > 0) this.lose(group, window, run)
+        else nextMs = Math.min(nextMs, run.deadlineMs)
+      }
+      const goneMs = worker.seenMs + presenceMs
+      if (goneMs > steadyMs) nextMs = Math.min(nextMs, goneMs)
+      else if (worker.runs.size === 0) group.workers.delete(worker.id)
+      else nextMs = Math.min(nextMs, steadyMs + presenceMs)
+    }
+    for (const { seenMs } of group.members.values()) nextMs = Math.min(nextMs, seenMs + group.config.sessionMs)
+    group.expiryMs = left < 0 ? steadyMs : Math.max(nextMs, steadyMs + expiryPauseMs)
+  }
+}
+
+export function isBlockedByLetters(group: ShareGroup): boolean {
+  if (group.openCount < queueLimits.dyingJobs) return false
+  let count = 0
+  for (const window of group.windows()) count += window.counts.dying
+  return count >= queueLimits.dyingJobs
+}
+
+export function hasWork(group: ShareGroup): boolean {
+  for (const { counts } of group.windows()) if (counts.ready > 0 && counts.locked < group.config.maxLocks) return true
+  return false
+}
+
+function windowsIn(group: ShareGroup, from: readonly Selection[]): JobWindow[] {
+  return from.flatMap(({ topicId, partitions }) => {
+    const windows = group.topics.get(topicId) ?? []
+    return partitions === null ? windows : partitions.flatMap((partition) => windows[partition] ?? [])
+  })
+}
+
+function addRange(taken: Taken, window: JobWindow, { offset, count, attempts: attempt, lock }: JobRun): void {
+  if (!taken.has(window)) taken.set(window, [])
+  taken.get(window)!.push({ offset, count, attempt, lock })
+}
+
+function holds(window: JobWindow, worker: string, { offset, count, lock }: Settled): boolean {
+  for (let at = offset, index = window.indexOf(offset); at < offset + count; index++) {
+    const run = window.runs[index]
+    if (run === undefined || run.offset > at || run.state !== 'locked') return false
+    if (lock < 0 ? run.worker !== worker : run.lock !== lock) return false
+    at = run.endOffset
+  }
+  return true
+}
+
+function unlock(group: ShareGroup, run: JobRun): void {
+  const worker = group.workers.get(run.worker)!
+  worker.runs.delete(run)
+  if (worker.runs.size === 0 && (run.isAlone || group.draining === worker)) group.hasNewWork = true
+  run.isAlone = false
+}
+
+function giveBack(window: JobWindow, run: JobRun): void {
+  run.attempts--
+  if (run.attempts === 0) run.atMs = 0
+  window.move(run, 'ready')
+}
+
+function keptReason(group: ShareGroup, reason: string): string {
+  const { allReasonCharacters, shortReasonCharacters } = queueLimits
+  if (group.reasonCharacters < allReasonCharacters || reason.length <= shortReasonCharacters) return reason
+  // A slice would keep the whole text in memory.
+  return `${Array.from(reason).slice(0, shortReasonCharacters).join('')}...`
+}

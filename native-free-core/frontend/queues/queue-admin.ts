@@ -1,0 +1,377 @@
+/**
+ * Creates, configures, describes and resets queues, explains a job's wait, and sends failed jobs back.
+ * Runs on: front-end threads. Touches: the coordinators, metadata, the audit log.
+ */
+import type { Uuid } from '#core/base/bytes/uuid.js'
+import {
+  effectiveQueueEntries,
+  ownQueueEntries,
+  plainQueueEntries,
+  type QueueEntries,
+} from '#core/base/config/queue-config.js'
+import { queueLimits } from '#core/base/config/queue-limits.js'
+import { hasDelays, isOn } from '#core/base/config/topic-config.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import type { TopicImage } from '#core/cluster/metadata/metadata-image.js'
+import type { Asked, FoundRange } from '#core/coordinators/share/messages.js'
+import { isDelayed, keyHashOf } from '#core/storage/log/delayed-record.js'
+import type { ApiName } from '#core/wire/protocol/codecs.generated.js'
+import type {
+  JobExplanation,
+  OpenedQueue,
+  QueueDescription,
+  QueueSummary,
+} from '#core/wire/protocol/queue-documents.js'
+import { audited } from '../auth/audit.js'
+import { groupConfigsRow, rowOf } from '../auth/authorize.js'
+import type { BaseServices } from '../front-end-services.js'
+import { AsyncGate } from '../shards/async-gate.js'
+import type { BatchCache } from './batch-cache.js'
+import { checkQueueName, type CoordinatorLink } from './coordinator-link.js'
+import type { QueueCaller } from './queues.js'
+
+export interface Opening {
+  readonly group: string
+  readonly topic: string
+  /** For a topic that has to be created. */
+  readonly partitions: number
+  readonly isWorker: boolean
+  readonly settings: QueueEntries
+}
+
+/** A job as its dead letter names it. `timestampMs` is -1 if it is unknown. */
+export interface FailedJob {
+  readonly partition: number
+  readonly offset: number
+  readonly timestampMs: number
+}
+
+const letterTopic = 'errors.deadletterqueue.topic.name'
+/** A letter is unfinished work, so it doesn't expire. It has more headers than its record, which may have been packed. */
+const letterTopicConfigs = { 'retention.ms': '-1', 'max.message.bytes': String(16 << 20) }
+const [takeRow, fetchRow, produceRow] = [rowOf('TakeJobs'), rowOf('Fetch'), rowOf('Produce')]
+const maxListed = 200
+
+export class QueueAdmin {
+  private readonly services: BaseServices
+  private readonly link: CoordinatorLink
+  private readonly cache: BatchCache
+  /** Descriptions take a shard's time and may be long, so accounts take turns with them. */
+  private readonly inspections: AsyncGate
+
+  constructor(services: BaseServices, link: CoordinatorLink, cache: BatchCache) {
+    this.services = services
+    this.link = link
+    this.cache = cache
+    this.inspections = new AsyncGate({ name: 'reads', window: 2, nowMs: services.context.loop.nowMs })
+  }
+
+  /** Creates what is missing. A program that only adds jobs creates the queue too, if it has a worker's rights. */
+  async open(
+    caller: QueueCaller,
+    { group, topic: name, partitions, isWorker, settings }: Opening,
+  ): Promise<OpenedQueue> {
+    const { admission } = this.services
+    const { rights } = admission
+    admission.admit(caller, 'OpenQueue', name)
+    checkQueueName(group)
+    const wanted = plainQueueEntries(settings)
+    const needs = [
+      [takeRow, group],
+      [fetchRow, name],
+    ] as const
+    if (isWorker) for (const [row, resource] of needs) rights.enforce(caller, row, resource)
+    const topic = await this.ensureTopic(caller, name, partitions, { 'delay.max.ms': String(queueLimits.maxDelayMs) })
+    const maxDelayMs = hasDelays(topic.configs) ? Number(topic.configs['delay.max.ms']) : 0
+    const topicOnly = { settings: {}, refused: Object.keys(wanted), maxDelayMs }
+    if (!needs.every(([row, resource]) => rights.allows(caller, row, resource))) return topicOnly
+    const { entries, exists } = await this.stored(caller, group)
+    const defaults = ownQueueEntries(group)
+    const before = entries[letterTopic] ?? ''
+    const target = wanted[letterTopic] ?? (exists || before !== '' ? before : defaults[letterTopic]!)
+    if (target !== before) {
+      const isPossible =
+        this.mayWrite(caller, target) && (this.exists(target) || rights.allows(caller, rowOf('CreateTopic'), target))
+      if (!isWorker && !isPossible) return topicOnly
+      await this.prepareLetters(caller, target)
+    }
+    await this.link.enable(group)
+    const mayAlter = rights.allows(caller, rowOf('ConfigureQueue'), group)
+    const asked = {
+      group,
+      topicId: topic.topicId,
+      defaults,
+      wanted,
+      isWorker,
+      mayAlter,
+      letterSources: caller.principal.readable,
+    }
+    const ask = () => this.link.ask(caller, 'open', asked)
+    const inForce: QueueEntries = effectiveQueueEntries(entries)
+    const isChange = !exists || Object.entries(wanted).some(([key, value]) => inForce[key] !== value)
+    const opened = await (isChange
+      ? this.audit(caller, 'OpenQueue', group, { topic: name, settings: wanted }, ask)
+      : ask())
+    return { settings: effectiveQueueEntries(opened.entries), refused: opened.refused, maxDelayMs }
+  }
+
+  private exists(topic: string): boolean {
+    return this.services.context.cluster.image().topicByName(topic) !== undefined
+  }
+
+  private async ensureTopic(
+    caller: QueueCaller,
+    name: string,
+    partitions: number,
+    entries: QueueEntries,
+  ): Promise<TopicImage> {
+    const configs = Object.entries(entries).map(([key, value]) => ({ name: key, value }))
+    try {
+      if (!this.exists(name))
+        await this.services.topicAdmin.create(caller, { name, partitions, replicationFactor: -1, configs })
+    } catch (error) {
+      // Another program may have been faster. Otherwise the name collides with that of another topic.
+      if (StreamBusError.from(error).name !== 'TOPIC_ALREADY_EXISTS' || !this.exists(name)) throw error
+    }
+    return this.services.topicNamed(caller, name)
+  }
+
+  private mayWrite(caller: QueueCaller, target: string): boolean {
+    const { admission, context } = this.services
+    const isOpenToAll = isOn(
+      context.cluster.image().topicByName(target)?.configs['errors.deadletterqueue.group.enable'],
+    )
+    return target === '' || isOpenToAll || admission.rights.allows(caller, produceRow, target)
+  }
+
+  /** The broker writes the letters, with the rights of whoever chose their topic. */
+  private async prepareLetters(caller: QueueCaller, target: string, validateOnly = false): Promise<void> {
+    if (!this.mayWrite(caller, target)) throw this.services.admission.rights.logRefusal(caller, produceRow, target)
+    if (target === '' || (validateOnly && !this.exists(target))) return
+    if (!this.exists(target)) await this.ensureTopic(caller, target, 1, letterTopicConfigs)
+    const topic = this.services.context.cluster.image().topicByName(target)!
+    this.services.admission.requireWritable({ kind: 'addToTransaction', topic, principal: caller.principal })
+  }
+
+  private async stored(caller: QueueCaller, group: string): Promise<{ entries: QueueEntries; exists: boolean }> {
+    if (this.link.topic === undefined) return { entries: {}, exists: false }
+    const { readable: letterSources } = caller.principal
+    return this.link.ask(caller, 'configure', { group, changes: {}, letterSources, validateOnly: true })
+  }
+
+  private audit<Result>(
+    caller: QueueCaller,
+    operation: ApiName,
+    group: string,
+    details: object,
+    act: () => Promise<Result>,
+  ) {
+    const what = {
+      operation,
+      resource: 'group',
+      resourceName: group,
+      details: { ...details },
+      isAllowed: true,
+    } as const
+    return audited(this.services.context.audit, caller, what, act)
+  }
+
+  /** Resolves with the settings that differ from their defaults. The queue need not exist. */
+  async settings(caller: QueueCaller, group: string): Promise<QueueEntries> {
+    const { rights, capacity } = this.services.admission
+    rights.enforce(caller, groupConfigsRow, group)
+    capacity.enforce(caller, 'DescribeQueue')
+    return (await this.stored(caller, group)).entries
+  }
+
+  /** The names that have settings, and that the caller may see. */
+  async configured(caller: QueueCaller): Promise<string[]> {
+    this.services.admission.admit(caller, 'ListQueues')
+    const coordinators = this.link.topic?.partitions ?? []
+    const ask = () => Promise.all(coordinators.map((one) => this.link.askAt(caller, one, 'configured', {})))
+    const names = (await this.inspections.run(caller.account, ask)).flat()
+    return names.filter((name) => this.services.admission.rights.allows(caller, groupConfigsRow, name)).sort()
+  }
+
+  /** An empty value resets a setting. The queue need not exist. Resolves with the settings that are set. */
+  async configure(
+    caller: QueueCaller,
+    group: string,
+    entries: QueueEntries,
+    validateOnly = false,
+  ): Promise<QueueEntries> {
+    this.services.admission.admit(caller, 'ConfigureQueue', group)
+    checkQueueName(group)
+    const changes = plainQueueEntries(entries)
+    if (Object.keys(changes).length === 0) return (await this.stored(caller, group)).entries
+    const change = async (): Promise<QueueEntries> => {
+      await this.prepareLetters(caller, changes[letterTopic] ?? '', validateOnly)
+      if (validateOnly && this.link.topic === undefined) return changes
+      await this.link.enable(group)
+      const asked = { group, changes, letterSources: caller.principal.readable, validateOnly }
+      return (await this.link.ask(caller, 'configure', asked)).entries
+    }
+    return validateOnly ? change() : this.audit(caller, 'ConfigureQueue', group, { settings: changes }, change)
+  }
+
+  async describe(caller: QueueCaller, group: string): Promise<QueueDescription> {
+    const { admission } = this.services
+    admission.admit(caller, 'DescribeQueue', group)
+    const asked = { group, visible: caller.principal.topicGrant }
+    const found = await this.inspections.run(caller.account, () => this.link.ask(caller, 'describe', asked))
+    const mayRead =
+      admission.rights.allows(caller, groupConfigsRow, group) || admission.rights.allows(caller, takeRow, group)
+    return this.withPresentEnds(mayRead ? found : { ...found, settings: {} })
+  }
+
+  /** A coordinator learns only every few seconds where a partition with a backlog ends. */
+  private async withPresentEnds(queue: QueueDescription): Promise<QueueDescription> {
+    const { questions, context } = this.services
+    const image = context.cluster.image()
+    const isCommitted = queue.settings['share.isolation.level'] !== 'read_uncommitted'
+    let { waiting, isEstimate } = queue
+    const refresh = async (one: QueueDescription['partitions'][number]) => {
+      const topic = image.topicByName(one.topic)
+      const partitionId = topic?.partitions[one.partition]?.partitionId
+      if (partitionId === undefined || one.startOffset < 0) return one
+      const state = await Promise.race([questions.describe(partitionId).catch(() => undefined), patience])
+      const added = ((isCommitted ? state?.lastStableOffset : state?.highWatermark) ?? 0) - one.endOffset
+      if (added <= 0) return one
+      waiting += added
+      isEstimate ||= hasDelays(topic!.configs)
+      return { ...one, endOffset: one.endOffset + added, waiting: one.waiting + added }
+    }
+    const patience = new Promise<undefined>((resolve) => context.loop.after(500, () => resolve(undefined)))
+    const partitions = await Promise.all(queue.partitions.map(refresh))
+    return { ...queue, partitions, waiting, isEstimate }
+  }
+
+  /** A page of the queues that the caller may see, by name. An empty `next` means the end. */
+  async list(
+    caller: QueueCaller,
+    page: Pick<Asked<'list'>, 'prefix' | 'after' | 'limit'>,
+  ): Promise<{ queues: QueueSummary[]; next: string }> {
+    this.services.admission.admit(caller, 'ListQueues')
+    const limit = Math.min(page.limit || maxListed, maxListed)
+    const asked = { ...page, limit, groups: caller.principal.groupGrant, visible: caller.principal.topicGrant }
+    const ask = () =>
+      Promise.all((this.link.topic?.partitions ?? []).map((one) => this.link.askAt(caller, one, 'list', asked)))
+    const answers = await this.inspections.run(caller.account, ask)
+    const all = answers.flatMap(({ queues }) => queues).sort((one, other) => (one.group < other.group ? -1 : 1))
+    const hasMore = all.length > limit || answers.some((answer) => answer.hasMore)
+    return { queues: all.slice(0, limit), next: hasMore ? all[limit - 1]!.group : '' }
+  }
+
+  /** Needs the right to read the topic, because errors of jobs may quote their data. */
+  async explain(
+    caller: QueueCaller,
+    group: string,
+    name: string,
+    job: Omit<FailedJob, 'timestampMs'>,
+  ): Promise<JobExplanation> {
+    const { admission, questions } = this.services
+    const { partition, offset } = job
+    admission.admit(caller, 'ExplainJob', group)
+    admission.rights.enforce(caller, fetchRow, name)
+    const { topicId, configs } = this.services.topicNamed(caller, name)
+    const { partitionId } = this.services.partitionNamed(caller, name, partition)
+    return this.inspections.run(caller.account, async () => {
+      const { highWatermark, lastStableOffset } = await questions.of(caller).describe(partitionId)
+      if (offset < 0 || offset >= highWatermark) {
+        const message = `there is no job ${partition}:${offset}, because ${name}-${partition} ends at offset ${highWatermark}`
+        throw new StreamBusError('OFFSET_OUT_OF_RANGE', message, { remedy: 'Use the id that adding the job returned.' })
+      }
+      const record = await this.cache.recordAt(partitionId, offset, caller)
+      const dueMs = record !== undefined && hasDelays(configs) && isDelayed(record) ? record.timestamp : -1
+      const asked = { group, topicId, partition, offset, dueMs, isPending: offset >= lastStableOffset }
+      const answer = await this.link.ask(caller, 'explain', asked)
+      const isGone = record === undefined && answer.reason !== 'running' && answer.reason !== 'deadLetter'
+      return isGone
+        ? { ...answer, reason: 'deleted', text: 'the topic has no record with this offset any more' }
+        : answer
+    })
+  }
+
+  /** Creates the queue if there is none. Needs the right to read the group and the topics. */
+  async reset(caller: QueueCaller, group: string, starts: Asked<'reset'>['starts']): Promise<void> {
+    this.services.admission.admit(caller, 'ResetQueue', group)
+    const topics = this.readableNames(
+      caller,
+      starts.map(({ topicId }) => topicId),
+    )
+    await this.audit(caller, 'ResetQueue', group, { topics, partitions: starts.length }, async () => {
+      await this.link.enable(group)
+      await this.link.ask(caller, 'reset', { group, starts })
+    })
+  }
+
+  /** Makes the queue forget topics. Resolves with those that it had. */
+  async forget(caller: QueueCaller, group: string, topicIds: readonly Uuid[]): Promise<readonly Uuid[]> {
+    this.services.admission.admit(caller, 'DeleteOffsets', group)
+    const topics = this.readableNames(caller, topicIds)
+    return this.audit(caller, 'DeleteOffsets', group, { topics }, () =>
+      this.link.ask(caller, 'forget', { group, topicIds }),
+    )
+  }
+
+  private readableNames(caller: QueueCaller, topicIds: readonly Uuid[]): string[] {
+    const { admission, context } = this.services
+    const names = [...new Set(topicIds)].flatMap((topicId) => context.cluster.image().topicById(topicId)?.name ?? [])
+    for (const name of names) admission.rights.enforce(caller, fetchRow, name)
+    return names.slice(0, 20)
+  }
+
+  /** Resolves with an outcome for each job. Sending back a job that is still open changes nothing. */
+  async redrive(
+    caller: QueueCaller,
+    group: string,
+    name: string,
+    jobs: readonly FailedJob[],
+  ): Promise<('sent' | 'missing' | 'full')[]> {
+    const { admission } = this.services
+    admission.admit(caller, 'RedriveJobs', group)
+    admission.rights.enforce(caller, fetchRow, name)
+    const topic = this.services.topicNamed(caller, name)
+    return this.audit(caller, 'RedriveJobs', group, { topic: name, jobs: jobs.length }, async () => {
+      const outcomes = jobs.map((): 'sent' | 'missing' | 'full' => 'missing')
+      for (const partition of new Set(jobs.map((job) => job.partition))) {
+        const own = [...jobs.entries()].filter(([, job]) => job.partition === partition)
+        const found = await this.inspections.run(caller.account, () => this.find(caller, topic, own))
+        if (found.size === 0) continue
+        const count = await this.link.ask(caller, 'reopen', {
+          group,
+          topicId: topic.topicId,
+          partition,
+          jobs: [...found.values()],
+        })
+        for (const [at, index] of [...found.keys()].entries()) outcomes[index] = at < count ? 'sent' : 'full'
+      }
+      return outcomes
+    })
+  }
+
+  /** Returns the jobs of one partition that the topic still has, by their index. */
+  private async find(
+    caller: QueueCaller,
+    topic: TopicImage,
+    jobs: readonly [number, FailedJob][],
+  ): Promise<Map<number, FoundRange>> {
+    const found = new Map<number, FoundRange>()
+    const partitionId = topic.partitions[jobs[0]![1].partition]?.partitionId
+    if (partitionId === undefined) return found
+    const { lastStableOffset } = await this.services.questions.of(caller).describe(partitionId)
+    for (const [index, { offset, timestampMs }] of jobs) {
+      const record =
+        offset >= 0 && offset < lastStableOffset ? await this.cache.recordAt(partitionId, offset, caller) : undefined
+      // A recreated topic has other records at the same offsets.
+      if (record === undefined || (timestampMs >= 0 && record.timestamp !== timestampMs)) continue
+      const facts = {
+        timeMs: record.timestamp,
+        keyHash: keyHashOf(record),
+        isDelayed: hasDelays(topic.configs) && isDelayed(record),
+      }
+      found.set(index, { offset, count: 1, isBatch: false, ...facts })
+    }
+    return found
+  }
+}
