@@ -134,7 +134,7 @@ const eagerParts = {
 }
 
 /**
- * The client's class refers to typed topics and streams, which the console never opens. They would take over 2 kB.
+ * The client's class refers to typed topics, queues and streams, which the console never opens. They would take over 2 kB.
  * @type {import('esbuild').Plugin}
  */
 const withoutTypedTopics = {
@@ -142,6 +142,8 @@ const withoutTypedTopics = {
   setup(setup) {
     const contents = 'export let TypedTopic, TypedProducer, TypedConsumer'
     setup.onLoad({ filter: /client\/typed-topic\.ts$/ }, () => ({ contents }))
+    setup.onLoad({ filter: /client\/queue\.ts$/ }, () => ({ contents: 'export let Queue' }))
+    setup.onLoad({ filter: /client\/load-queues\.ts$/ }, () => ({ contents: 'export let loadQueues' }))
     setup.onLoad({ filter: /client\/stream\.ts$/ }, () => ({ contents: 'export let Stream, StreamClient' }))
   },
 }
@@ -204,6 +206,7 @@ const laterParts = {
   'admin-requests': { file: 'admin', source: 'src/client/admin-requests.ts' },
   'streams/streams': { file: 'streams', source: 'src/client/streams/streams.ts' },
   'keys/keys': { file: 'keys', source: 'src/client/keys/keys.ts' },
+  'queues/queues': { file: 'queues', source: 'src/client/queues/queues.ts' },
   'transactions/transactions': { file: 'transactions', source: 'src/client/transactions/transactions.ts' },
   'transform-letters': { file: 'letters', source: 'src/client/transactions/transform-letters.ts' },
   'sign-ticket': { file: 'tickets', source: 'src/client/sign-ticket.ts' },

@@ -23,6 +23,8 @@ import type {
 import { inspect, type InspectArguments, inspectAs } from './inspect.js'
 import { loadPart } from './load-part.js'
 import { loadProcessing } from './load-processing.js'
+import { loadQueues } from './load-queues.js'
+import type { QueueSummary } from '#core/wire/protocol/queue-documents.js'
 import { loadTransactions } from './load-transactions.js'
 import type { TransactionList, UnfinishedTransaction } from '#core/coordinators/transaction/transaction-list.js'
 import type { GroupAdmin } from './processing/group-admin.js'
@@ -165,6 +167,11 @@ export class Admin {
    */
   async listGroups(options: ListGroupsOptions = {}): Promise<readonly GroupInfo[]> {
     return (await this.groups()).list(options)
+  }
+
+  /** Returns the work queues with the counts of their jobs, sorted by name. `deleteGroup` deletes one. */
+  async listQueues(options?: ListGroupsOptions): Promise<readonly QueueSummary[]> {
+    return (await loadQueues()).listQueues(this.connection, options)
   }
 
   /** Returns the members of a group and its progress in each partition. */

@@ -16,6 +16,8 @@ import type { Token } from './link.js'
 import type { Platform, TlsOptions } from './platform/platform.js'
 import { Producer } from './producer.js'
 import type { ProducerOptions } from './producer-options.js'
+import { Queue } from './queue.js'
+import type { QueueOptions } from './queue-types.js'
 import { defaultServer } from './server-address.js'
 import { type Stream, StreamClient } from './stream.js'
 import type { StreamOptions } from './stream-types.js'
@@ -100,6 +102,12 @@ export class Client {
   readonly topics: Topics
   /** @internal */
   readonly producers = new Set<Producer>()
+  /** @internal What its queues have to finish before it closes, and to drop when it has closed. */
+  readonly closers = new Set<() => Promise<void>>()
+  /** @internal */
+  readonly onClosed = new Set<() => void>()
+  /** @internal The code of queues, whose first calls wait for it. */
+  loading: Promise<unknown> | undefined
   private readonly consumers = new Set<Consumer>()
   readonly #options: ConnectOptions
   #streams: StreamClient | undefined
@@ -170,6 +178,16 @@ export class Client {
   }
 
   /**
+   * A work queue: any number of workers take single jobs from it, with delays, retries and dead letters. Values are
+   * JSON unless you give a codec.
+   * @example
+   * await client.queue('emails').add({ to: 'ann@example.org' })
+   */
+  queue<Value = unknown, Key = string>(name: string, options: QueueOptions<Value, Key> = {}): Queue<Value, Key> {
+    return new Queue(this, name, options)
+  }
+
+  /**
    * Returns a resumable stream. Streams use their own connection, so use `streamClient` if you need nothing else.
    * @example
    * await client.stream('jobs/42').append({ step: 'compile' })
@@ -203,20 +221,23 @@ export class Client {
     checkOptions('close()', options, closeOptionNames, this.connection.isStrict)
     const { timeoutMs = defaultCloseTimeoutMs } = options
     try {
+      if (this.loading) await this.loading.catch(() => {})
       await this.closeConsumers(timeoutMs)
       if (this.producers.size > 0) await this.closeProducers(timeoutMs)
       // oxlint-disable-next-line no-unused-labels -- The bundles for browsers leave this statement out.
       nodeOnly: await this.connection.platform.closeWhenRead?.(this.connection, options.timeoutMs)
     } finally {
       this.connection.close()
+      for (const drop of this.onClosed) drop()
       await this.#streams?.close({ timeoutMs })
     }
   }
 
-  /** Group members finish their current work, commit their offsets and leave the group. */
+  /** Group members and workers finish their current work, store its outcome and leave. */
   private async closeConsumers(timeoutMs: number): Promise<void> {
     const enough = new AbortController()
-    const left = Promise.all(Array.from(this.consumers, (consumer) => consumer.closeWhole()))
+    const members = Array.from(this.consumers, (consumer) => consumer.closeWhole())
+    const left = Promise.all([...members, ...Array.from(this.closers, (close) => close())])
     await Promise.race([left, delay(timeoutMs, enough.signal).catch(() => {})])
     enough.abort()
   }

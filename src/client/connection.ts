@@ -279,6 +279,10 @@ export class Connection {
     return this.#options.discover
   }
 
+  get requestTimeoutMs(): number {
+    return this.#options.requestTimeoutMs
+  }
+
   get clientName(): string {
     return this.#options.clientName
   }

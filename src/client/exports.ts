@@ -52,6 +52,31 @@ export type {
   ProducerRecord,
   RecordMetadata,
 } from './producer-options.js'
+export { Queue } from './queue.js'
+export type {
+  AddedJob,
+  AddOptions,
+  Job,
+  JobAttempt,
+  JobHandler,
+  QueueOptions,
+  Redriven,
+  RedriveOptions,
+  WorkOptions,
+} from './queue-types.js'
+export type {
+  JobCounts,
+  JobExplanation,
+  JobTotals,
+  OldestJob,
+  OpenedQueue,
+  OpenJob,
+  QueueDescription,
+  QueueMember,
+  QueuePartition,
+  QueueSummary,
+  WaitReason,
+} from '#core/wire/protocol/queue-documents.js'
 export type { StartPoint, TimeAgo } from './start-point.js'
 export { Stream, StreamClient } from './stream.js'
 export type {

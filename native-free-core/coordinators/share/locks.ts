@@ -54,7 +54,10 @@ export class Locks {
     for (const [index, one] of asked.settlements.entries())
       if (!this.settle(group, asked.worker, one)) stale.push(index)
     const taken: Taken = new Map()
-    if (asked.maxRecords > 0)
+    // A take that waited behind a dead connection must not lock jobs for a worker that has moved on. Numbers wrap.
+    const lastNumber = group.workers.get(asked.worker)?.takeNumber ?? 0
+    const isLate = asked.number !== 0 && lastNumber !== 0 && ((asked.number - lastNumber) | 0) < 0
+    if (asked.maxRecords > 0 && !isLate)
       this.fill(group, group.workerNamed(asked.worker, clock.steadyMs), { ...asked, lockMs }, taken)
     const parts = Array.from(taken, ([{ topicId, partition }, ranges]) => {
       return { topicId, partition, ranges: ranges.sort((one, other) => one.offset - other.offset) }
@@ -65,6 +68,7 @@ export class Locks {
   private fill(group: ShareGroup, worker: Worker, asked: Asked<'take'>, taken: Taken): void {
     const { nowMs, steadyMs } = this.parts.clock
     const windows = windowsIn(group, asked.from)
+    worker.takeNumber = asked.number
     let isAlone = false
     for (const [run, window] of worker.runs) {
       isAlone ||= run.isAlone

@@ -32,6 +32,8 @@ export interface Worker {
   readonly id: string
   readonly runs: Map<JobRun, JobWindow>
   seenMs: number
+  /** The number of its last take. */
+  takeNumber: number
 }
 
 export interface Member {
@@ -252,7 +254,7 @@ export class ShareGroup implements WindowOwner {
   /** Notes that the worker is present. */
   workerNamed(id: string, steadyMs: number): Worker {
     if (!this.hasWorkers) for (const window of this.windows()) this.touched.add(window)
-    const worker = this.workers.get(id) ?? { id, runs: new Map(), seenMs: 0 }
+    const worker = this.workers.get(id) ?? { id, runs: new Map(), seenMs: 0, takeNumber: 0 }
     worker.seenMs = steadyMs
     this.workers.delete(id)
     this.workers.set(id, worker)

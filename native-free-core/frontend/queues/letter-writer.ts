@@ -9,13 +9,12 @@ import type { Asked, Letter, LetterOrder } from '#core/coordinators/share/messag
 import { delayHeader } from '#core/storage/log/delayed-record.js'
 import { partitionForKey } from '#core/storage/log/murmur2.js'
 import { RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'
-import { deadLetterPrefix } from '#core/wire/protocol/dead-letter-headers.js'
+import { deadLetterPrefix, kafkaLetterPrefix } from '#core/wire/protocol/dead-letter-headers.js'
 import { wholeBatch } from '../admission/write-rules.js'
 import { brokerAccount } from '../fair/account.js'
 import type { BaseServices } from '../front-end-services.js'
 import { produceOwnBatch } from '../requests/own-batch.js'
 
-const kafkaPrefix = '__dlq.errors.'
 const broker = { account: brokerAccount }
 /** Each letter is a batch of its own, so that one which is refused holds up no other. This many bytes go at once. */
 const windowBytes = 1 << 20
@@ -70,11 +69,14 @@ async function batchOf(
   const ours = { ...place, 'timestamp-ms': record?.timestamp ?? -1, attempts, reason }
   const kafkas = { ...place, 'delivery.count': attempts, message: reason }
   const isOwn = (key: string): boolean =>
-    key === delayHeader || key.startsWith(deadLetterPrefix) || key.startsWith(kafkaPrefix)
+    key === delayHeader || key.startsWith(deadLetterPrefix) || key.startsWith(kafkaLetterPrefix)
   const headers = [
     ...(copy?.headers ?? []).filter(({ key }) => !isOwn(key)),
     ...Object.entries(ours).map(([name, fact]) => ({ key: deadLetterPrefix + name, value: encodeUtf8(String(fact)) })),
-    ...Object.entries(kafkas).map(([name, fact]) => ({ key: kafkaPrefix + name, value: encodeUtf8(String(fact)) })),
+    ...Object.entries(kafkas).map(([name, fact]) => ({
+      key: kafkaLetterPrefix + name,
+      value: encodeUtf8(String(fact)),
+    })),
   ].map(({ key, value }) => ({ key: encodeUtf8(key), value }))
   const key = copy?.key ?? null
   const { length } = target.partitions

@@ -4369,6 +4369,8 @@ export interface RenewJobsRequest {
   readonly lockMs: number
   /** No lock lasts longer than this after its take. 0: no limit. */
   readonly timeoutMs: number
+  /** Ignored. It lets the thread that repeats heartbeats repeat this message too. */
+  readonly idleMs: number
 }
 
 export function writeRenewJobsRequest(writer: ByteWriter, value: RenewJobsRequest): void {
@@ -4376,6 +4378,7 @@ export function writeRenewJobsRequest(writer: ByteWriter, value: RenewJobsReques
   writer.string(value.worker)
   writer.u32(value.lockMs)
   writer.u32(value.timeoutMs)
+  writer.u32(value.idleMs)
 }
 
 export function readRenewJobsRequest(reader: ByteReader): RenewJobsRequest {
@@ -4384,6 +4387,7 @@ export function readRenewJobsRequest(reader: ByteReader): RenewJobsRequest {
     worker: reader.string(),
     lockMs: reader.u32(),
     timeoutMs: reader.u32(),
+    idleMs: reader.u32(),
   }
 }
 

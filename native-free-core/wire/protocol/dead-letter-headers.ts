@@ -5,5 +5,5 @@
 
 /** The name prefix of the headers that a dead letter has in addition to the record's own. */
 export const deadLetterPrefix = 'dead-letter-'
-/** Marks the letter of a queue's job. Sending it back opens the job again at its original offset. */
-export const queueLetterHeader = '__dlq.errors.group'
+/** The prefix of Kafka's headers, which the letters of queues have too. */
+export const kafkaLetterPrefix = '__dlq.errors.'

@@ -5,11 +5,14 @@
  *
  * Sending a letter back copies it within its partition, with a header that names the group. So a letter is pending
  * until a copy of it appears later in the partition. A record that fails again becomes a new letter.
+ * A queue's job is opened again at its original offset, and the copy only marks the letter.
  */
 import type { ConsumedRecord } from '../consumed-record.js'
 import type { Consumer } from '../consumer.js'
 import type { ConsumerOptions } from '../consumer-options.js'
 import type { Producer } from '../producer.js'
+import type { Connection } from '../connection.js'
+import { coversHeader, isOfQueue, reopenJobs } from './job-redrive.js'
 import { againHeader, deadLetterPrefix, redriven } from './dead-letters.js'
 
 export interface DeadLetter {
@@ -60,7 +63,8 @@ class SentBack {
     const { topic, partition, offset } = placeOf(textOf)
     const key = keyOf(copy.partition, textOf('group'), topic, partition)
     const offsets = this.copies.get(key) ?? new Map<number, number>()
-    offsets.set(offset, copy.offset)
+    const covered = copy.header(coversHeader)
+    offsets.set(offset, covered === undefined ? copy.offset : Number(new TextDecoder().decode(covered)) + 1)
     this.copies.set(key, offsets)
   }
 
@@ -179,12 +183,17 @@ export class DeadLetterCauses {
 
 /** Limits the copies in flight, because their bytes stay in memory. */
 const maxUnacknowledged = 1000
+const jobsPerRequest = 200
 
 export interface SendBackOptions extends DeadLetterQuery {
   /** Called and awaited before each letter is sent. */
   readonly pace?: (() => Promise<void>) | undefined
   /** Called when the letter's copy is stored, or at once if it can't be sent back because its consumer had no group. */
   onDone(letter: DeadLetter): void
+  /** Called for a queue's letter that stays, because the topic has deleted its job. */
+  onMissing?(letter: DeadLetter): void
+  /** Adds such a job to its topic again. */
+  readonly toTopic?: boolean | undefined
   /** Checked between letters. Return true to stop. */
   isEnough(): boolean
 }
@@ -194,14 +203,17 @@ export interface SendBackOptions extends DeadLetterQuery {
  * after an interruption continues with the rest.
  */
 export async function sendBack(
-  client: ReadingClient & { producer(): Producer },
+  client: ReadingClient & { producer(): Producer; readonly connection: Connection },
   topic: string,
-  { pace, onDone, isEnough, ...query }: SendBackOptions,
+  options: SendBackOptions,
 ): Promise<void> {
+  const { pace, onDone, isEnough, filter, group: wanted, signal } = options
+  const jobs: DeadLetter[] = []
+  const reopen = () => reopenJobs(client.connection, producer, jobs.splice(0), options)
   const producer = client.producer()
   let waiting: Promise<unknown>[] = []
   try {
-    for await (const letter of pendingDeadLetters(client, topic, query)) {
+    for await (const letter of pendingDeadLetters(client, topic, { filter, group: wanted, signal })) {
       if (isEnough()) break
       const { record, group } = letter
       if (group === '') {
@@ -209,6 +221,12 @@ export async function sendBack(
         continue
       }
       await pace?.()
+      if (isOfQueue(letter)) {
+        const isOther = jobs.length > 0 && (jobs[0]!.group !== group || jobs[0]!.topic !== letter.topic)
+        if (isOther) await reopen()
+        if (jobs.push({ ...letter, record: record.copy() }) === jobsPerRequest || pace !== undefined) await reopen()
+        continue
+      }
       // Write the copy to the letter's own partition, so that it comes after the letter.
       const copy = { ...redriven(record, group), partition: record.partition }
       const sent = producer.send(copy).then(() => onDone(letter))
@@ -219,7 +237,7 @@ export async function sendBack(
       await Promise.all(waiting)
       waiting = []
     }
-    await Promise.all(waiting)
+    await Promise.all([...waiting, reopen()])
   } finally {
     await producer.close()
   }

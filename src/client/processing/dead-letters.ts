@@ -7,14 +7,14 @@
  * consumers read the copy. The original topic is not written to, so its other readers see nothing.
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { deadLetterPrefix } from '#core/wire/protocol/dead-letter-headers.js'
 import type { NewTopic } from '../admin-types.js'
 import type { ConsumedRecord } from '../consumed-record.js'
 import type { Producer } from '../producer.js'
 import type { ProducerRecord } from '../producer-options.js'
 import type { HeaderPair } from '../text-bytes.js'
 
-/** The name prefix of the headers that a dead letter has in addition to the record's own. */
-export const deadLetterPrefix = 'dead-letter-'
+export { deadLetterPrefix }
 /** Names the group that should try the record again. */
 export const againHeader = `${deadLetterPrefix}again`
 /** Stacks and long messages are in the program's log. */

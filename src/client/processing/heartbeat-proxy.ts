@@ -60,7 +60,7 @@ const startInBrowser: StartHeartbeats = (onReply) => {
 export class HeartbeatProxy {
   private readonly connection: Connection
   private readonly number = nextNumber++
-  private readonly listeners = new Map<number, BeatListener>()
+  private readonly listeners = new Map<number, Partial<BeatListener> & { renewed?(): void }>()
   /** Kept for replay to a thread that starts late. */
   private readonly commands = new Map<number, HeartbeatCommand>()
   private url = ''
@@ -95,10 +95,16 @@ export class HeartbeatProxy {
 
   /** Starts sending a member's heartbeats, and returns the number that identifies them. */
   begin(member: MemberIdentity, everyMs: number, listener: BeatListener): number {
+    const beat = this.listen(listener)
+    this.set(beat, member, everyMs)
+    return beat
+  }
+
+  /** Keeps the channel open until `end`. A queue's worker gets `renewed` for each answer. */
+  listen(listener: BeatListener | { renewed(): void }): number {
     const beat = nextNumber++
     void this.prepare()
     this.listeners.set(beat, listener)
-    this.set(beat, member, everyMs)
     return beat
   }
 
@@ -106,13 +112,12 @@ export class HeartbeatProxy {
     const writer = new FrameWriter()
     writeGroupHeartbeatRequest(writer.begin(Api.GroupHeartbeat, 0, beat), { ...member, idleMs: 0 })
     writer.end()
-    const command: HeartbeatCommand = {
-      kind: 'beat',
-      channel: this.number,
-      beat,
-      frame: writer.view().slice(),
-      everyMs,
-    }
+    this.repeat(beat, writer.view().slice(), everyMs)
+  }
+
+  /** The frame's correlation id must be `beat`. The thread overwrites its last four bytes. */
+  repeat(beat: number, frame: Uint8Array, everyMs: number): void {
+    const command: HeartbeatCommand = { kind: 'beat', channel: this.number, beat, frame, everyMs }
     this.commands.set(beat, command)
     thread?.post(command)
   }
@@ -125,10 +130,14 @@ export class HeartbeatProxy {
     thread?.post({ kind: 'progress', channel: this.number, beat, isWaiting })
   }
 
-  end(beat: number): void {
-    this.listeners.delete(beat)
+  pause(beat: number): void {
     this.commands.delete(beat)
     thread?.post({ kind: 'end', channel: this.number, beat })
+  }
+
+  end(beat: number): void {
+    this.listeners.delete(beat)
+    this.pause(beat)
     this.endIfUnused()
   }
 
@@ -187,12 +196,13 @@ export class HeartbeatProxy {
     readFrame(frame, (header, body) => {
       const listener = this.listeners.get(header.correlationId)
       if ((header.flags & MessageFlag.error) === 0) {
-        if (header.api === Api.GroupHeartbeat) listener?.answered(readGroupHeartbeatResponse(body), askedAtMs)
+        if (header.api === Api.GroupHeartbeat) listener?.answered?.(readGroupHeartbeatResponse(body), askedAtMs)
+        if (header.api === Api.RenewJobs) listener?.renewed?.()
         return
       }
       const { code, message } = readErrorBody(body)
-      if (header.api === Api.GroupHeartbeat) listener?.refused(StreamBusError.fromCode(code, message))
-      else this.openLater()
+      if (header.api === Api.GroupHeartbeat) listener?.refused?.(StreamBusError.fromCode(code, message))
+      else if (header.api !== Api.RenewJobs) this.openLater()
     })
   }
 }

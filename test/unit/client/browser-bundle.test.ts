@@ -18,6 +18,7 @@ const maxGzipBytes = {
   admin: 4000,
   keys: 9000,
   letters: 4000,
+  queues: 20_000,
   streams: 11_000,
   tickets: 3000,
   transactions: 6000,
