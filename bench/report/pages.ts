@@ -15,7 +15,7 @@ export const pagePaths = [
   'docs/performance.md',
   'docs/internals/archive.md',
   ...['bench', 'kubernetes', 'quotas', 'tracing'].map((page) => `docs/operating/${page}.md`),
-  ...['compaction', 'connect', 'filters', 'flow', 'grpc', 'keys', 'schemas', 'streams'].map(
+  ...['compaction', 'connect', 'filters', 'flow', 'grpc', 'keys', 'queues', 'schemas', 'streams'].map(
     (page) => `docs/using/${page}.md`,
   ),
 ]

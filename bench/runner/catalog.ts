@@ -22,6 +22,7 @@ export const catalog: Readonly<Record<string, Entry>> = {
   grpc: ["the broker's cost of gRPC, and the SDKs beside Kafka's clients", () => import('../grpc/benchmark.js')],
   scaling: ['ten times the records, partitions or connections', () => import('../scaling/benchmark.js')],
   groups: ['consumer groups beside Kafka', () => import('../groups/benchmark.js')],
+  queues: ["work queues beside BullMQ and Kafka's share groups", () => import('../queues/benchmark.js')],
   transactions: ['transactions and an exactly-once copy beside Kafka', () => import('../transactions/benchmark.js')],
   streams: ["streams beside their protocol's reference server", () => import('../streams/benchmark.js')],
   keys: ['the index of keys: building it, reading and writing by key', () => import('../keys/benchmark.js')],

@@ -29,6 +29,7 @@ export const releaseRuns: Readonly<Record<string, readonly [args: string, rounds
   typical: ['', 6, 35],
   scaling: ['', 3, 0.7],
   groups: ['--only join,commits', 3, 2.6],
+  queues: ['', 5, 10],
   transactions: ['--only commit-1,commit-50 --seconds 1', 3, 1.5],
   streams: ['--only append-1,append-64 --seconds 1.5', 3, 1],
   keys: ['', 3, 1.5],

@@ -7,6 +7,7 @@ import java.io.BufferedReader;
 import java.io.ByteArrayOutputStream;
 import java.io.InputStreamReader;
 import java.io.PrintStream;
+import java.lang.management.ManagementFactory;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -27,6 +28,9 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
+import javax.management.JMException;
+import javax.management.MBeanServer;
+import javax.management.ObjectName;
 import org.HdrHistogram.Recorder;
 import org.apache.kafka.clients.admin.Admin;
 import org.apache.kafka.clients.admin.AlterConfigOp;
@@ -90,6 +94,7 @@ public class KafkaDriver {
     switch (words[0]) {
       case "use": return "{}";
       case "consumer-tool": return consumerTool(given, printed);
+      case "share-tool": return shareTool(admin, given, printed);
       case "create": return create(admin, given);
       case "delete": admin.deleteTopics(List.of(given.get("topic"))).all().get(); return "{}";
       case "produce": return produce(given, printed);
@@ -158,6 +163,45 @@ public class KafkaDriver {
     org.apache.kafka.tools.ConsumerPerformance.main(new String[] {"--bootstrap-server", bootstrap,
       "--topic", given.get("topic"), "--num-records", given.get("records"), "--timeout", "60000", "--hide-header"});
     return "{\"printed\":\"" + escaped(printed.toString().trim()) + "\"}";
+  }
+
+  /** The tool's own rate includes the wait for an assignment, so this also watches its consumers' metrics. */
+  static String shareTool(Admin admin, Map<String, String> given, ByteArrayOutputStream printed) throws Exception {
+    ConfigResource group = new ConfigResource(ConfigResource.Type.GROUP, given.get("group"));
+    ConfigEntry start = new ConfigEntry("share.auto.offset.reset", "earliest");
+    admin.incrementalAlterConfigs(Map.of(group, List.of(new AlterConfigOp(start, AlterConfigOp.OpType.SET)))).all().get();
+    ExecutorService thread = Executors.newSingleThreadExecutor();
+    Future<?> tool = thread.submit(() -> org.apache.kafka.tools.ShareConsumerPerformance.main(new String[] {
+      "--bootstrap-server", bootstrap, "--topic", given.get("topic"), "--num-records", given.get("records"),
+      "--group", group.name(), "--threads", given.get("threads"), "--timeout", "60000", "--hide-header"}));
+    thread.shutdown();
+    long firstCount = 0, firstNanos = 0, lastCount = 0, lastNanos = 0;
+    for (; !tool.isDone(); Thread.sleep(20)) {
+      long count = sharedRecordCount();
+      if (count <= lastCount) continue;
+      lastCount = count;
+      lastNanos = System.nanoTime();
+      if (firstCount > 0) continue;
+      firstCount = lastCount;
+      firstNanos = lastNanos;
+    }
+    tool.get();
+    return "{\"counted\":" + (lastCount - firstCount) + ",\"seconds\":" + (lastNanos - firstNanos) / 1e9
+      + ",\"printed\":\"" + escaped(printed.toString().trim()) + "\"}";
+  }
+
+  static long sharedRecordCount() throws Exception {
+    MBeanServer beans = ManagementFactory.getPlatformMBeanServer();
+    ObjectName pattern = new ObjectName("kafka.consumer:type=consumer-share-fetch-manager-metrics,client-id=*");
+    long count = 0;
+    for (ObjectName name : beans.queryNames(pattern, null)) {
+      try {
+        count += ((Number) beans.getAttribute(name, "records-consumed-total")).longValue();
+      } catch (JMException closed) {
+        return 0;
+      }
+    }
+    return count;
   }
 
   static KafkaProducer<byte[], byte[]> producer(Map<String, String> given) {

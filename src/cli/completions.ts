@@ -125,6 +125,7 @@ async function valuesOf(name: string, choices: readonly string[] | undefined, so
       return { items: [], isFile: true }
     case 'TOPIC':
       return plain(await sources.topics())
+    case 'QUEUE':
     case 'GROUP':
       return plain(await sources.groups())
     case 'CONTEXT':

@@ -100,6 +100,12 @@ export const foreignArguments: readonly ForeignArgument[] = [
   },
   { typed: 'group reset-offsets --all-topics', isDefault: true },
   { typed: 'group reset-offsets --execute', ours: '--yes' },
+  { typed: 'queues', ours: 'queue' },
+  { typed: 'queue ls', ours: 'queue list' },
+  {
+    typed: 'queue redrive',
+    instead: ['dead letters have commands of their own', 'PROGRAM dead-letters redrive QUEUE.dead'],
+  },
   { typed: 'dlq', ours: 'dead-letters' },
   { typed: 'dead-letters redeliver', ours: 'dead-letters redrive' },
   { typed: 'restore --topic', ours: '--topics' },

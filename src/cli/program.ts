@@ -29,6 +29,7 @@ import { addLog } from './program/log.js'
 import { addMigrate } from './program/migrate.js'
 import { addOperator } from './program/operator.js'
 import { addProduce } from './program/produce.js'
+import { addQueue } from './program/queue.js'
 import { addQuota } from './program/quota.js'
 import { addRegion } from './program/region.js'
 import { addSchema } from './program/schema.js'
@@ -63,6 +64,7 @@ export function buildProgram(environment: CliEnvironment): Command {
   program.commandsGroup('Records:')
   addProduce(program, environment)
   addConsume(program, environment)
+  addQueue(program, environment)
   addConnect(program, environment)
   program.commandsGroup('Topics, groups and cluster:')
   addTopic(program, environment)

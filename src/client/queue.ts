@@ -57,6 +57,11 @@ export class Queue<Value = unknown, Key = string> {
     return (await this.#open).work(first, handler)
   }
 
+  /** Creates what is missing now, for programs that lack the rights to do so at first use. */
+  async create(): Promise<void> {
+    await (await this.#open).open()
+  }
+
   /** Says why a job waits. `id` is what `add` returned. */
   async why(id: string, options?: CallOptions): Promise<JobExplanation> {
     return (await this.#open).why(id, options)

@@ -35,6 +35,12 @@ const program = `
   await stream.create()
   await stream.append(4)
   for await (const item of stream.read({ untilEnd: true })) seen.push(item)
+  const queue = client.queue(topic + '-jobs')
+  await queue.add(5, { delay: 1 })
+  await queue.work({ orderBy: 'key' }, ({ value }, { attempt, signal }) => {
+    seen.push(value + attempt + Number(signal.aborted) - 1)
+    void queue.close()
+  })
   await client.close()
   // A page lives on; this process would too.
   process.stdout.write(seen.join(), () => process.exit())
@@ -60,11 +66,11 @@ describe('the bundles for browsers', () => {
   }
 
   it('browser.js works with the files beside it', async () => {
-    expect(await outputWith(resolve('dist/client/browser.js'), 'parts')).to.equal('1,2,3,4')
+    expect(await outputWith(resolve('dist/client/browser.js'), 'parts')).to.equal('1,2,3,4,5')
   })
 
   it('browser.min.js works alone', async () => {
     copyFileSync('dist/client/browser.min.js', join(folder, 'alone.mjs'))
-    expect(await outputWith(join(folder, 'alone.mjs'), 'whole')).to.equal('1,2,3,4')
+    expect(await outputWith(join(folder, 'alone.mjs'), 'whole')).to.equal('1,2,3,4,5')
   })
 })

@@ -97,7 +97,7 @@ export class GroupCoordinator implements Machine {
   private nextSweepMs = never
   private isQueuesTurn = false
 
-  /** `budget` counts approximate heap bytes, and is shared by all group coordinators on a shard. So is `queueBudget`. */
+  /** The budgets count approximate heap bytes, and are shared by all group coordinators on a shard. */
   constructor(
     topics: TopicView,
     budget: SharedBudget,

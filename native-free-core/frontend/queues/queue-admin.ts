@@ -12,6 +12,9 @@ import {
 import { queueLimits } from '#core/base/config/queue-limits.js'
 import { hasDelays, isOn } from '#core/base/config/topic-config.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { internalTopicRefusal, isReservedTopicName } from '#core/cluster/metadata/internal-topics.js'
+import { checkTopicName } from '#core/cluster/metadata/topic-name.js'
+import type { MessageRow } from '#core/wire/protocol/message-table.js'
 import type { TopicImage } from '#core/cluster/metadata/metadata-image.js'
 import type { Asked, FoundRange } from '#core/coordinators/share/messages.js'
 import { isDelayed, keyHashOf } from '#core/storage/log/delayed-record.js'
@@ -47,7 +50,7 @@ export interface FailedJob {
 }
 
 const letterTopic = 'errors.deadletterqueue.topic.name'
-/** A letter is unfinished work, so it doesn't expire. It has more headers than its record, which may have been packed. */
+/** A letter is unfinished work, so it doesn't expire. It is larger than its record, and is never compressed. */
 const letterTopicConfigs = { 'retention.ms': '-1', 'max.message.bytes': String(16 << 20) }
 const [takeRow, fetchRow, produceRow] = [rowOf('TakeJobs'), rowOf('Fetch'), rowOf('Produce')]
 const maxListed = 200
@@ -80,8 +83,16 @@ export class QueueAdmin {
       [takeRow, group],
       [fetchRow, name],
     ] as const
+    const orAskOperator = (thrown: unknown): never => {
+      const error = StreamBusError.from(thrown)
+      if (error.name !== 'TOPIC_AUTHORIZATION_FAILED') throw error
+      const message = `${error.message}, which creating the queue needs. An admin can run \`streambus queue create\``
+      throw new StreamBusError(error.name, message, { remedy: error.remedy })
+    }
     if (isWorker) for (const [row, resource] of needs) rights.enforce(caller, row, resource)
-    const topic = await this.ensureTopic(caller, name, partitions, { 'delay.max.ms': String(queueLimits.maxDelayMs) })
+    const topic = await this.ensureTopic(caller, name, partitions, {
+      'delay.max.ms': String(queueLimits.maxDelayMs),
+    }).catch(orAskOperator)
     const maxDelayMs = hasDelays(topic.configs) ? Number(topic.configs['delay.max.ms']) : 0
     const topicOnly = { settings: {}, refused: Object.keys(wanted), maxDelayMs }
     if (!needs.every(([row, resource]) => rights.allows(caller, row, resource))) return topicOnly
@@ -89,12 +100,9 @@ export class QueueAdmin {
     const defaults = ownQueueEntries(group)
     const before = entries[letterTopic] ?? ''
     const target = wanted[letterTopic] ?? (exists || before !== '' ? before : defaults[letterTopic]!)
-    if (target !== before) {
-      const isPossible =
-        this.mayWrite(caller, target) && (this.exists(target) || rights.allows(caller, rowOf('CreateTopic'), target))
-      if (!isWorker && !isPossible) return topicOnly
-      await this.prepareLetters(caller, target)
-    }
+    const denial = target === before ? undefined : this.denialOfLetters(caller, target)
+    if (denial !== undefined) return isWorker ? orAskOperator(rights.logRefusal(caller, denial, target)) : topicOnly
+    if (target !== before) this.checkLetterTopic(caller, target)
     await this.link.enable(group)
     const mayAlter = rights.allows(caller, rowOf('ConfigureQueue'), group)
     const asked = {
@@ -112,6 +120,9 @@ export class QueueAdmin {
     const opened = await (isChange
       ? this.audit(caller, 'OpenQueue', group, { topic: name, settings: wanted }, ask)
       : ask())
+    // It comes last, so that a refused queue leaves no topic behind. Letters wait for it.
+    const chosen = opened.entries[letterTopic] ?? ''
+    if (this.denialOfLetters(caller, chosen) === undefined) await this.ensureLetterTopic(caller, chosen)
     return { settings: effectiveQueueEntries(opened.entries), refused: opened.refused, maxDelayMs }
   }
 
@@ -136,21 +147,24 @@ export class QueueAdmin {
     return this.services.topicNamed(caller, name)
   }
 
-  private mayWrite(caller: QueueCaller, target: string): boolean {
-    const { admission, context } = this.services
-    const isOpenToAll = isOn(
-      context.cluster.image().topicByName(target)?.configs['errors.deadletterqueue.group.enable'],
-    )
-    return target === '' || isOpenToAll || admission.rights.allows(caller, produceRow, target)
+  /** The broker writes the letters for whoever chose their topic. Returns the right that the caller lacks for that. */
+  private denialOfLetters(caller: QueueCaller, target: string): MessageRow | undefined {
+    const topic = this.services.context.cluster.image().topicByName(target)
+    if (target === '' || isOn(topic?.configs['errors.deadletterqueue.group.enable'])) return undefined
+    const needed = topic === undefined ? [produceRow, rowOf('CreateTopic')] : [produceRow]
+    return needed.find((row) => !this.services.admission.rights.allows(caller, row, target))
   }
 
-  /** The broker writes the letters, with the rights of whoever chose their topic. */
-  private async prepareLetters(caller: QueueCaller, target: string, validateOnly = false): Promise<void> {
-    if (!this.mayWrite(caller, target)) throw this.services.admission.rights.logRefusal(caller, produceRow, target)
-    if (target === '' || (validateOnly && !this.exists(target))) return
-    if (!this.exists(target)) await this.ensureTopic(caller, target, 1, letterTopicConfigs)
-    const topic = this.services.context.cluster.image().topicByName(target)!
-    this.services.admission.requireWritable({ kind: 'addToTransaction', topic, principal: caller.principal })
+  private checkLetterTopic({ principal }: QueueCaller, target: string): void {
+    const topic = this.services.context.cluster.image().topicByName(target)
+    if (topic !== undefined) this.services.admission.requireWritable({ kind: 'addToTransaction', topic, principal })
+    else if (isReservedTopicName(target))
+      throw internalTopicRefusal(`topic name "${target}" is reserved for the broker`)
+    else if (target !== '') checkTopicName(target)
+  }
+
+  private async ensureLetterTopic(caller: QueueCaller, target: string): Promise<void> {
+    if (target !== '' && !this.exists(target)) await this.ensureTopic(caller, target, 1, letterTopicConfigs)
   }
 
   private async stored(caller: QueueCaller, group: string): Promise<{ entries: QueueEntries; exists: boolean }> {
@@ -205,11 +219,16 @@ export class QueueAdmin {
     const changes = plainQueueEntries(entries)
     if (Object.keys(changes).length === 0) return (await this.stored(caller, group)).entries
     const change = async (): Promise<QueueEntries> => {
-      await this.prepareLetters(caller, changes[letterTopic] ?? '', validateOnly)
+      const target = changes[letterTopic] ?? ''
+      const denial = this.denialOfLetters(caller, target)
+      if (denial !== undefined) throw this.services.admission.rights.logRefusal(caller, denial, target)
+      this.checkLetterTopic(caller, target)
       if (validateOnly && this.link.topic === undefined) return changes
       await this.link.enable(group)
       const asked = { group, changes, letterSources: caller.principal.readable, validateOnly }
-      return (await this.link.ask(caller, 'configure', asked)).entries
+      const stored = await this.link.ask(caller, 'configure', asked)
+      if (!validateOnly) await this.ensureLetterTopic(caller, target)
+      return stored.entries
     }
     return validateOnly ? change() : this.audit(caller, 'ConfigureQueue', group, { settings: changes }, change)
   }
@@ -278,7 +297,7 @@ export class QueueAdmin {
     return this.inspections.run(caller.account, async () => {
       const { highWatermark, lastStableOffset } = await questions.of(caller).describe(partitionId)
       if (offset < 0 || offset >= highWatermark) {
-        const message = `there is no job ${partition}:${offset}, because ${name}-${partition} ends at offset ${highWatermark}`
+        const message = `there is no job ${partition}:${offset}, because ${name}-${partition} ends at ${highWatermark}`
         throw new StreamBusError('OFFSET_OUT_OF_RANGE', message, { remedy: 'Use the id that adding the job returned.' })
       }
       const record = await this.cache.recordAt(partitionId, offset, caller)

@@ -27,7 +27,7 @@ export interface RecordsOptions {
 const catchUpMs = 500
 
 export class TakenRecords {
-  /** Batches with the records of `delivered`. For our own protocols they are uncompressed, and have no other records. */
+  /** Batches with the records of `delivered`. For our own protocols they are uncompressed, and have no others. */
   readonly batches: Uint8Array[] = []
   readonly delivered: LockedRange[] = []
   /** What the worker doesn't get after all. */

@@ -119,7 +119,7 @@ const queue = field('group', 'string', 'The queue\'s name, which is that of its 
 const queueTopic = field('topic', 'string', 'The topic that has its jobs.')
 const worker = field('worker', 'string', 'An id that the worker has chosen, and no other uses: 1 to 100 characters.')
 const settlements = field('settlements', 'JobSettlement[]', 'What has become of jobs: at most 1000 entries.')
-const stale = field('stale', 'u32[]', 'The indexes of the settlements that changed nothing, because their lock had ended.')
+const stale = field('stale', 'u32[]', 'The indexes of the settlements that came after their lock had ended.')
 const queueSettings = field('settings', 'ConfigEntry[]', 'Settings of the queue. An empty value is the default.')
 const ofQueue = ['GROUP_ID_NOT_FOUND', 'REQUEST_TIMED_OUT', ...coordinator] as const
 const ofJobs = ['TOPIC_AUTHORIZATION_FAILED', 'UNKNOWN_TOPIC_OR_PARTITION', ...ofQueue] as const
@@ -242,7 +242,8 @@ export const structRows: Readonly<Record<string, readonly FieldRow[]>> = {
     group,
     field('state', 'string', 'Empty, Assigning, Reconciling or Stable.'),
     field('members', 'i32', 'The number of members.'),
-    field('kind', 'string', 'consumer, name, offsets, or classic with a protocol type: see DescribeGroup. share: a queue.'),
+    field('kind', 'string', 'consumer, name, offsets, or classic with a protocol type: see DescribeGroup. '
+      + 'share: a queue.'),
   ],
   JobSettlement: [
     partitionNumber,
@@ -1244,7 +1245,7 @@ export const messageRows: Readonly<Record<string, MessageRow>> = {
     ],
     response: [field('json', 'bytes', 'An OpenedQueue of the API reference, in UTF-8.')],
     errors: ['GROUP_AUTHORIZATION_FAILED', 'INVALID_CONFIG', 'INVALID_TOPIC_EXCEPTION', 'INVALID_PARTITIONS',
-      'GROUP_MAX_SIZE_REACHED', 'NOT_CONTROLLER', ...ofQueue],
+      'UNKNOWN_TOPIC_OR_PARTITION', 'GROUP_MAX_SIZE_REACHED', 'NOT_CONTROLLER', ...ofQueue],
   },
   TakeJobs: {
     api: 191, kind: 'request', since: 5, operation: 'read', resource: 'group',
@@ -1255,7 +1256,7 @@ export const messageRows: Readonly<Record<string, MessageRow>> = {
       worker,
       settlements,
       field('maxJobs', 'u32', 'How many to return at most: 1 to 1000.'),
-      field('maxBytes', 'u32', 'About how many bytes to return at most. The first job may be larger. 0: maxFetchBytes.'),
+      field('maxBytes', 'u32', 'The most bytes to return, but the first job may be larger. 0: maxFetchBytes.'),
       field('waitMs', 'u32', 'How long to wait for a job, up to maxFetchWaitMs.'),
       field('lockMs', 'u32', 'How long the locks last: a second to 12 hours. 0: the queue\'s setting.'),
       field('number', 'i32', 'Counts the worker\'s takes from 1. Repeat it after a failure, to get the jobs of a lost '
@@ -1329,17 +1330,19 @@ export const messageRows: Readonly<Record<string, MessageRow>> = {
   },
   ResetQueue: {
     api: 198, kind: 'request', since: 5, operation: 'read', resource: 'group',
-    about: 'Makes a queue without workers forget its jobs of a topic, and begin again. It needs the right to read the topic.',
-    fields: [queue, queueTopic, field('timestampMs', 'i64', 'Where to begin: at a time, at the end (-1) or at the start (-2).')],
+    about: 'Makes a queue without workers forget its jobs of a topic, and begin again. It needs the right to '
+      + 'read the topic.',
+    fields: [queue, queueTopic, field('timestampMs', 'i64', 'Where to begin: a time, the end (-1) or the start (-2).')],
     response: [],
     errors: ['NON_EMPTY_GROUP', 'GROUP_MAX_SIZE_REACHED', ...ofJobs],
   },
   RedriveJobs: {
     api: 199, kind: 'request', since: 5, operation: 'read', resource: 'group',
-    about: 'Gives finished jobs all their attempts again, at their original offsets. It needs the right to read the topic.',
+    about: 'Gives finished jobs all their attempts again, at their original offsets. It needs the right to read '
+      + 'the topic.',
     fields: [queue, queueTopic, field('jobs', 'FailedJob[]', 'At most 1000.')],
-    response: [field('outcomes', 'string[]', 'For each job: sent; missing if the topic no longer has it; or full if the '
-      + 'queue has no space for it now.')],
+    response: [field('outcomes', 'string[]', 'For each job: sent; missing if the topic no longer has it; or '
+      + 'full if the queue has no space for it now.')],
     errors: [...new Set([...storage, ...ofJobs])],
   },
   AcceptCodecs: {

@@ -16,6 +16,7 @@ import {
   sendBack,
   pendingDeadLetters,
 } from '#src/client/processing/dead-letter-reader.js'
+import { kafkaLetterPrefix } from '#core/wire/protocol/dead-letter-headers.js'
 import { quoted } from '../command-line.js'
 import { canAsk, confirm } from '../confirm.js'
 import type { Invocation } from '../environment.js'
@@ -112,7 +113,11 @@ async function refuseWrongNames(client: Client, topic: string, group: string | u
       remedy: likely === undefined ? 'Give the topic that is in deadLetters.' : `Did you mean "${likely}"?`,
     })
   }
-  if (group !== undefined) await requireGroup(client, group)
+  if (group !== undefined && !(await isQueue(client, group))) await requireGroup(client, group)
+}
+
+async function isQueue(client: Client, group: string): Promise<boolean> {
+  return (await client.admin().listGroups({ prefix: group })).some((one) => one.group === group && one.kind === 'share')
 }
 
 export interface ShowOptions extends DeadLetterOptions {
@@ -177,7 +182,9 @@ function exactly(bytes: Uint8Array | null): readonly [text: string | null, encod
 
 function printDeadLetter(letter: DeadLetter): void {
   const { topic, partition, offset, group, attempts, reason, record } = letter
-  const own = record.headers.filter(({ key }) => !key.startsWith(deadLetterPrefix))
+  const own = record.headers.filter(
+    ({ key }) => !key.startsWith(deadLetterPrefix) && !key.startsWith(kafkaLetterPrefix),
+  )
   const shown = (bytes: Uint8Array | null) => (bytes === null ? 'null' : Buffer.from(bytes).toString())
   printFacts([
     ['letter', placeOfDeadLetter(letter)],
@@ -194,6 +201,7 @@ function printDeadLetter(letter: DeadLetter): void {
 export interface RedriveOptions extends DeadLetterOptions {
   readonly rate?: number
   readonly dryRun?: boolean
+  readonly toTopic?: boolean
   readonly yes?: boolean
 }
 
@@ -226,7 +234,9 @@ export async function redriveDeadLetters(
         filter,
         group,
         pace: pace && (() => pace.next()),
+        toTopic: options.toTopic,
         onDone: (letter) => tally.add(letter),
+        onMissing: () => tally.missing++,
         isEnough: () => ending.signal.aborted,
       }).finally(() => line?.end())
       if (tally.isEmpty && !ending.signal.aborted) await refuseWrongNames(client, topic, group)
@@ -244,6 +254,8 @@ export class DeadLetterCounts {
   readonly groups = new Map<string, number>()
   /** Letters that can't be sent back, because their consumers had no group. */
   withoutGroup = 0
+  /** Letters of queues that stay, because the topic has deleted their jobs. */
+  missing = 0
 
   add({ group }: DeadLetter): void {
     if (group === '') this.withoutGroup++
@@ -251,7 +263,7 @@ export class DeadLetterCounts {
   }
 
   get isEmpty(): boolean {
-    return this.groups.size === 0 && this.withoutGroup === 0
+    return this.groups.size === 0 && this.withoutGroup + this.missing === 0
   }
 
   get count(): number {
@@ -266,11 +278,14 @@ export class DeadLetterCounts {
 }
 
 function report(invocation: Invocation, topic: string, tally: DeadLetterCounts, isDry: boolean): void {
-  const { count, withoutGroup } = tally
+  const { count, withoutGroup, missing } = tally
   const groups = Object.fromEntries(tally.groups)
-  if (invocation.isJson) printJson({ topic, sent: isDry ? 0 : count, dryRun: isDry, groups, withoutGroup })
+  if (invocation.isJson)
+    printJson({ topic, sent: isDry ? 0 : count, dryRun: isDry, groups, withoutGroup, ...(missing > 0 && { missing }) })
   else if (count === 0) printStderr(`no letters wait in ${topic} that can be sent back`)
   else printLine(`${isDry ? 'would send' : 'sent'} ${tally.text()}`)
+  const remedy = '--to-topic adds them to it again, where all its readers get them'
+  if (missing > 0) notice(invocation, `the topic no longer has the jobs of ${countOf(missing, 'letter')}; ${remedy}`)
   if (withoutGroup === 0) return
   const text = `${countOf(withoutGroup, 'letter')} can't be sent back: they come from flows, or had no group`
   notice(invocation, text)
@@ -278,6 +293,12 @@ function report(invocation: Invocation, topic: string, tally: DeadLetterCounts, 
 
 /** Warns that the letters will wait until a consumer reads them, which the user may not expect. */
 async function warnIfUnread(invocation: Invocation, client: Client, topic: string, group: string): Promise<void> {
+  const queue = await client
+    .queue(group)
+    .describe()
+    .catch(() => undefined)
+  if (queue?.workers === 0) notice(invocation, `queue ${group} has no worker now; the next one gets them`)
+  if (queue !== undefined) return
   const members = await client
     .admin()
     .describeGroup(group)

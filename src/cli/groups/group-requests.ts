@@ -2,6 +2,7 @@
  * Group requests that `client.admin()` lacks, and better errors for wrong group names.
  * Runs on: main. Touches: the client.
  */
+import { refusals } from '#core/coordinators/group/refusals.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { nearestOf } from '#core/base/errors/nearest.js'
 import {
@@ -47,7 +48,7 @@ const maxWorst = 1000
 
 /** Returns the groups, furthest behind first. */
 export async function groupRows(client: Client, prefix: string): Promise<GroupRow[]> {
-  const groups = await client.admin().listGroups({ prefix })
+  const groups = (await client.admin().listGroups({ prefix })).filter(({ kind }) => kind !== 'share')
   const rows: GroupRow[] = []
   if (groups.length > maxAsked) {
     const worst = await worstGroups(client, { prefix, limit: maxWorst })
@@ -117,7 +118,9 @@ export async function standbyAdvice(client: Client): Promise<string | undefined>
 }
 
 async function noGroup(client: Client, group: string): Promise<StreamBusError> {
-  const names = (await client.admin().listGroups()).map((one) => aliasOf(one.group))
+  const groups = await client.admin().listGroups()
+  if (groups.some((one) => one.group === group && one.kind === 'share')) return refusals.isQueue(group)
+  const names = groups.map((one) => aliasOf(one.group))
   const nearest = nearestOf(aliasOf(group), names)
   return new StreamBusError('GROUP_ID_NOT_FOUND', `there is no group "${group && aliasOf(group)}"`, {
     remedy:

@@ -46,6 +46,7 @@ export function addDeadLetters(program: Command, environment: CliEnvironment): v
     .option(...group)
     .option(...filter)
     .option('--rate <N>', 'send at most N letters a second', asRate)
+    .option('--to-topic', "if a queue's topic has deleted a job, add it again; all its readers get it")
     .option('--dry-run', 'only count them')
     .option('-y, --yes', "don't ask for confirmation")
     .action(async (topic, options, command) => {

@@ -63,9 +63,10 @@ export class OpenQueue<Value, Key> {
     return openQueue({ ...this.name, partitions: this.partitions, isWorker, settings })
   }
 
-  private open(): Promise<OpenedQueue> {
+  open(): Promise<OpenedQueue> {
+    if (this.opening !== undefined) return this.opening
     const { client } = this
-    this.opening ??= client.connection.request(this.openCall(false, [])).finally(() => (this.opening = undefined))
+    this.opening = client.connection.request(this.openCall(false, [])).finally(() => (this.opening = undefined))
     const ready = this.opening.then(
       () => {},
       () => {},
@@ -86,7 +87,7 @@ export class OpenQueue<Value, Key> {
     if (this.opened === undefined || this.waitingCount > 0 || delayMs > this.opened.maxDelayMs) {
       this.waitingCount++
       try {
-        this.opened = await (this.opening ?? this.open())
+        this.opened = await this.open()
       } finally {
         this.waitingCount--
       }
@@ -157,7 +158,7 @@ export class OpenQueue<Value, Key> {
   private checkRefused({ refused, settings }: OpenedQueue): void {
     if (refused.length === 0) return
     const kept = refused.map((name) => `${name}=${settings[name]}`).join(', ')
-    const message = `queue ${this.name.group} keeps ${kept}, because changing that needs the right alterConfigs on its group`
+    const message = `queue ${this.name.group} keeps ${kept}, because a change needs alterConfigs on its group`
     const remedy = "Ask the broker's operator to run `streambus queue set`, or leave these options out."
     const lacksOrder = refused.includes('queue.order') && settings['queue.order'] === 'none'
     if (lacksOrder) throw new StreamBusError('GROUP_AUTHORIZATION_FAILED', message, { remedy })

@@ -51,10 +51,11 @@ function isMember(node: ts.Identifier): boolean {
 describe('the bundle for browsers', () => {
   it('imports only its own later parts, when they are used, and names nothing of Node.js', () => {
     const later = {
-      browser: ['admin', 'cluster', 'gzip', 'keys', 'processing', 'streams', 'tickets', 'transactions'].map(
+      browser: ['admin', 'cluster', 'gzip', 'keys', 'processing', 'queues', 'streams', 'tickets', 'transactions'].map(
         (part) => `import("./${part}.js")`,
       ),
       keys: ['"./browser.js"'],
+      queues: ['"./browser.js"'],
       streams: ['"./browser.js"'],
       transactions: ['"./browser.js"', 'import("./letters.js")'],
       letters: ['"./browser.js"'],

@@ -85,7 +85,7 @@ describe('authorize', () => {
   })
 
   for (const [name, row] of asked) {
-    const resourceName = ['ListGroups', 'GroupLags', 'ListTransactions'].includes(name)
+    const resourceName = ['ListGroups', 'GroupLags', 'ListQueues', 'ListTransactions'].includes(name)
       ? ''
       : ({ topic: 't', group: 'g', transaction: 'x' }[row.resource as string] ?? '')
     const expected = `anonymous ${row.operation} ${row.resource} ${resourceName}`.trim()
@@ -144,6 +144,7 @@ describe('roles', () => {
     'delete topic': ['admin'],
     'alter topic': ['admin'],
     'alterConfigs topic': ['admin'],
+    'alterConfigs group': ['admin'],
     'describeConfigs cluster': ['admin', 'metrics'],
     'alterConfigs cluster': ['admin'],
     'read group': ['admin', 'consume'],
