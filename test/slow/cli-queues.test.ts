@@ -80,7 +80,7 @@ describe('queues on the command line', () => {
       ['queue set mail queue.backoff=1s', 'add --create'],
       ['queue set mails queue.order=customer', 'expected none or key'],
       ['queue why mails 5', 'expected PARTITION:OFFSET'],
-      ['group describe mails', 'streambus queue describe'],
+      ['group describe mails', 'is a queue or share group'],
     ]
     for (const [line, text] of cases) {
       const { stderr, exitCode } = await run(line!)

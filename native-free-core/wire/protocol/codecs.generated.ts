@@ -4242,7 +4242,7 @@ export interface TakeJobsRequest {
   readonly settlements: readonly JobSettlement[]
   /** How many to return at most: 1 to 1000. */
   readonly maxJobs: number
-  /** About how many bytes to return at most. The first job may be larger. 0: maxFetchBytes. */
+  /** The most bytes to return, but the first job may be larger. 0: maxFetchBytes. */
   readonly maxBytes: number
   /** How long to wait for a job, up to maxFetchWaitMs. */
   readonly waitMs: number
@@ -4281,7 +4281,7 @@ export function readTakeJobsRequest(reader: ByteReader): TakeJobsRequest {
 
 /** The answer to TakeJobs. */
 export interface TakeJobsResponse {
-  /** The indexes of the settlements that changed nothing, because their lock had ended. */
+  /** The indexes of the settlements that came after their lock had ended. */
   readonly stale: readonly number[]
   /** How long the locks last. */
   readonly lockMs: number
@@ -4344,7 +4344,7 @@ export function readSettleJobsRequest(reader: ByteReader): SettleJobsRequest {
 
 /** The answer to SettleJobs. */
 export interface SettleJobsResponse {
-  /** The indexes of the settlements that changed nothing, because their lock had ended. */
+  /** The indexes of the settlements that came after their lock had ended. */
   readonly stale: readonly number[]
 }
 
@@ -4567,7 +4567,7 @@ export interface ResetQueueRequest {
   readonly group: string
   /** The topic that has its jobs. */
   readonly topic: string
-  /** Where to begin: at a time, at the end (-1) or at the start (-2). */
+  /** Where to begin: a time, the end (-1) or the start (-2). */
   readonly timestampMs: number
 }
 

@@ -24,6 +24,7 @@ const known: Readonly<Record<string, unknown>> = {
   partitionId: 0,
   name: 't',
   names: ['t'],
+  topic: 't',
   offset: -1,
   all: false,
   group: 'g',
