@@ -58,6 +58,10 @@ describe('a topic with delays', () => {
     const end = await first.end(topic)
     expect(await waitingOffsets(cluster.broker(0), end)).to.deep.equal([offset, 1])
 
+    const jobs = client.queue<string>(topic)
+    await jobs.add('done')
+    await until('the queue reads ahead', async () => (await jobs.describe()).delayed === 2)
+
     await admin.alterTopicConfig(topic, { 'retention.ms': 200 })
     const isThin = (id: number) =>
       String(
@@ -73,6 +77,21 @@ describe('a topic with delays', () => {
       [offset, 'day'],
     ]
     expect(await first.read(topic)).to.deep.equal(left)
+    await admin.alterTopicConfig(topic, { 'retention.ms': '1d' })
+    await jobs.add('fresh')
+    await first.point()
+    await admin.deleteTopic(topic)
+    await first.restore({ topics: [topic] })
+    const [seen, stop] = [[] as string[], new AbortController()]
+    await jobs.work(
+      { signal: stop.signal, endOnSignal: false, onError: () => undefined, retry: false },
+      ({ value }) => {
+        seen.push(value)
+        stop.abort()
+      },
+    )
+    expect(seen).to.deep.equal(['fresh'])
+    expect(await jobs.describe()).to.include({ delayed: 2, done: 1 })
     await first.point()
     await client.close()
     await cluster.stop(0)
@@ -84,7 +103,7 @@ describe('a topic with delays', () => {
     const other = await stage.start('other')
     await other.point()
     await other.restore({ from: archiveUrl, topics: [topic] })
-    expect((await other.read(topic)).filter(([, value]) => !/^\d|done/.test(value!))).to.deep.equal(left)
+    expect((await other.read(topic)).filter(([, value]) => !/^\d|done|fresh/.test(value!))).to.deep.equal(left)
     expect(await waitingOffsets(other.broker, await other.end(topic))).to.deep.equal([offset, 1])
   })
 })

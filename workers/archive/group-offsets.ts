@@ -51,10 +51,30 @@ export async function storedOffsets(objects: Objects, entry: PartitionEntry): Pr
   return [...offsets.values()]
 }
 
-/**
- * A group that had read everything moves to the new end, so that its lag doesn't count the leap. Returns the keys of
- * the offsets that it has set.
- */
+/** A group that had read everything moves to the new end, so that its lag doesn't count the leap. */
+export async function restoredOffset(
+  objects: Objects,
+  entry: PartitionEntry,
+  offset: number,
+  end: number,
+): Promise<number> {
+  return end > entry.end && (await hasReadAll(objects, entry, offset)) ? end : Math.min(end, offset)
+}
+
+/** A name belongs to a consumer group or to a queue, and may have changed sides since the point. */
+export function unlessNameIsTaken(host: ArchiveHost, subject: string, restoring: Promise<void>): Promise<void> {
+  return restoring.catch((error: unknown) => {
+    if (!StreamBusError.is(error) || error.name !== 'GROUP_ID_NOT_FOUND') throw error
+    host.log('warn', `archive: ${subject} was not restored: ${error.message}`)
+  })
+}
+
+export function coordinatorOf(host: ArchiveHost, group: string): number {
+  const { partitions } = host.image().topicByName(groupsTopicName)!
+  return partitions[groupPartitionOf(group, partitions.length)]!.partitionId
+}
+
+/** Returns the keys of the offsets that it has set. */
 export async function restoreOffsets(
   host: ArchiveHost,
   objects: Objects,
@@ -70,14 +90,15 @@ export async function restoreOffsets(
       const target = bySource.get(one.topicId)
       const entry = target && catalog.topics.get(one.topicId)!.partitions[one.partition]
       if (target === undefined || entry === undefined) return
-      const end = target.ends![one.partition]!
-      const offset = end > entry.end && (await hasReadAll(objects, entry, one.offset)) ? end : Math.min(end, one.offset)
+      const offset = await restoredOffset(objects, entry, one.offset, target.ends![one.partition]!)
       if (!groups.has(group)) groups.set(group, [])
       groups.get(group)!.push({ ...one, topicId: target.topicId, offset })
       keys.add(keyOf(group, { ...one, topicId: target.topicId }))
     })
     if (groups.size > 0) await host.createGroupsTopic()
-    await eachOf(groups, 8, ([group, offsets]) => commit(host, group, offsets))
+    await eachOf(groups, 8, ([group, offsets]) =>
+      unlessNameIsTaken(host, `group ${group}`, commit(host, group, offsets)),
+    )
   }
   return keys
 }
@@ -111,7 +132,7 @@ async function* groupsOf(host: ArchiveHost, partitionId: number): AsyncGenerator
   let after = ''
   do {
     const { groups, next } = await ask(host, partitionId, listGroups, { prefix: '', after, limit: 0 })
-    yield* groups.map(({ group }) => group)
+    yield* groups.flatMap(({ group, kind }) => (kind === 'share' ? [] : group))
     after = next
   } while (after !== '')
 }
@@ -129,8 +150,7 @@ async function hasReadAll(objects: Objects, entry: PartitionEntry, offset: numbe
 }
 
 async function commit(host: ArchiveHost, group: string, all: readonly OffsetToCommit[]): Promise<void> {
-  const { partitions } = host.image().topicByName(groupsTopicName)!
-  const { partitionId } = partitions[groupPartitionOf(group, partitions.length)]!
+  const partitionId = coordinatorOf(host, group)
   for (let at = 0; at < all.length; at += offsetsPerRequest) {
     const request = { group, memberId: '', memberEpoch: -1, offsets: all.slice(at, at + offsetsPerRequest) }
     const [problem] = (await askCoordinator(host, partitionId, 'restoreOffsets', request)).problems

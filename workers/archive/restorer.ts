@@ -2,7 +2,7 @@
  * Carries out the restore that the metadata holds. Every step can be repeated, so any archivist continues it:
  *
  *   check, schemas, delete what is replaced -> create -> users, ACLs, quotas, settings -> a point adopts the chunks
- *     -> fill, leap -> groups' offsets -> open
+ *     -> fill, leap -> groups' offsets, queues -> open
  *
  * Runs on: the archivist. Touches: the metadata, the stores (reads), the archive workers of all brokers.
  */
@@ -24,6 +24,7 @@ import { refusal } from './refusal.js'
 import type { Regions } from './regions.js'
 import { sourcesOf } from './restore-sources.js'
 import type { Rounds } from './rounds.js'
+import { QueueRestore } from './stored-queues.js'
 import { copyTables } from './stored-tables.js'
 import { eachOf } from './tasks.js'
 import { creationOf, type FillOutcome, fillOnce, followStarts } from './topic-copies.js'
@@ -72,7 +73,11 @@ export class Restorer {
     this.outcome = await fillOnce(host, catalog, { place, point: job.point.name, targets })
     if (!this.outcome.isDone) return this.outcome.progress.doneBytes !== before
     const present = targets.filter(({ topicId }) => host.image().topicById(topicId)?.archive?.state === 'restoring')
-    if (job.as === undefined) await restoreOffsets(host, repository.objects, catalog, present)
+    if (job.as === undefined) {
+      await restoreOffsets(host, repository.objects, catalog, present)
+      const queues = new QueueRestore(host, repository.objects, catalog, archiveRevision)
+      await queues.restore(present, job.topics === undefined ? 'all' : 'topics')
+    }
     // After a takeover, the other region may have been promoted before it saw this cluster's first point.
     if (job.topics === undefined) await this.regions.tryReadPeer()
     await eachOf(present, 8, ({ topicId }) => {

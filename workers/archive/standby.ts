@@ -34,6 +34,7 @@ import type { Regions } from './regions.js'
 import type { Rounds } from './rounds.js'
 import { Staging } from './staging.js'
 import { logEnds, StandbyTopics } from './standby-topics.js'
+import { QueueRestore } from './stored-queues.js'
 import { copyTables, lacksLoginsFor } from './stored-tables.js'
 import { type FillOutcome, fillOnce, followStarts } from './topic-copies.js'
 import { followSchemas } from './stored-schemas.js'
@@ -272,7 +273,7 @@ export class Standby {
     }
     const isMoving = await this.apply(place, catalog, archiveRevision, isLossy)
     if (this.outcome !== undefined) return isMoving
-    await this.followGroups(place, catalog, await this.follow(catalog, archiveRevision, isLossy))
+    await this.followGroups(place, catalog, await this.follow(catalog, archiveRevision, isLossy), archiveRevision)
     if (isLossy) await regions.announcePromotion()
     const { peer } = regions
     if (peer !== undefined && outranks(regionIn(peer), ownRegion(host.image()))) {
@@ -292,10 +293,18 @@ export class Standby {
     return false
   }
 
-  /** Makes the groups exactly those of the point. */
-  private async followGroups(place: Place, catalog: StoredCatalog, targets: readonly FillTarget[]): Promise<void> {
+  /** Makes the groups and queues exactly those of the point. A name is freed before the other kind takes it. */
+  private async followGroups(
+    place: Place,
+    catalog: StoredCatalog,
+    targets: readonly FillTarget[],
+    revision: number,
+  ): Promise<void> {
     const { host } = this
-    const kept = await restoreOffsets(host, this.archives.at(place).objects, catalog, targets)
+    const { objects } = this.archives.at(place)
+    const queues = new QueueRestore(host, objects, catalog, revision)
+    await queues.dropOthers()
+    const kept = await restoreOffsets(host, objects, catalog, targets)
     await dropOtherOffsets(host, kept).catch((error: unknown) => {
       // Only a coordinator of 0.18 or earlier refuses this, and an unfinished upgrade must not stop a promotion.
       if (StreamBusError.from(error).name !== 'NOT_PRIMARY') throw error
@@ -304,6 +313,7 @@ export class Standby {
         'archive: groups that the other region has deleted may be back, because a broker is not upgraded',
       )
     })
+    await queues.restore(targets, 'all')
   }
 
   /** Counts this promotion, and each term of the other region since the point, except one that a switch began. */

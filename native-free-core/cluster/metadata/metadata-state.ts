@@ -232,9 +232,10 @@ export class MetadataState {
     const merged = Object.entries({ ...topic.configs, ...command.configs }).filter(([, text]) => text !== '')
     const configs = Object.fromEntries(merged)
     checkTopicKind(topic.name, configs, topic.configs)
-    checkDelays(topic.name, configs, topic.configs)
     // A standby follows a change that its primary has checked.
-    checkTiering(topic.name, configs, command.archiveRevision === undefined ? topic.configs : configs)
+    const before = command.archiveRevision === undefined ? topic.configs : configs
+    checkDelays(topic.name, configs, before)
+    checkTiering(topic.name, configs, before)
     checkCompactionLags(configs)
     checkTopicCopies(this.image, { ...topic, configs })
     if (JSON.stringify(configs) !== JSON.stringify(topic.configs)) {

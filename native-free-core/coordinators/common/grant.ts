@@ -57,6 +57,12 @@ export class Grant {
     return lines.length === 0 ? this : new Grant([...this.strings, ...lines])
   }
 
+  /** Returns the grant for another cluster, which counts the versions of its ACLs differently. */
+  withoutVersions(): Grant {
+    const lines = this.references.map(([operation, resource, who]) => JSON.stringify([operation, resource, who, 0]))
+    return new Grant([...this.prefixes, ...lines.map((line) => referenceMark + line)])
+  }
+
   get hasAcls(): boolean {
     return this.references.length > 0
   }

@@ -83,6 +83,8 @@ export class FeedOrders {
       if (feed.logTicket < 0) feed.logTicket = this.cancel(-feed.logTicket)
       if (feed.dueTicket < 0) feed.dueTicket = this.cancel(-feed.dueTicket)
       if (group.windowAt(window) !== window) continue
+      // Its log and its window are incomplete. Opening the topic touches the window again.
+      if (this.parts.topics.topicById(window.topicId)?.archive?.state === 'restoring') continue
       nextMs = Math.min(nextMs, this.reviewLog(group, window), this.reviewDue(group, window))
       hasDying ||= window.counts.dying > 0
     }

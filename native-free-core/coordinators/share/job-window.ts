@@ -112,7 +112,12 @@ export class JobWindow {
       run.state = 'backoff'
       run.atMs = timeMs
     }
-    const index = this.indexOf(offset)
+    this.insert(run)
+  }
+
+  /** Adds a run at the end of its key's line. */
+  insert(run: JobRun): void {
+    const index = this.indexOf(run.offset)
     assert((this.runs[index]?.offset ?? run.endOffset) >= run.endOffset, 'a job enters a window twice')
     if (index === this.runs.length) this.runs.push(run)
     else this.runs.splice(index, 0, run)

@@ -24,6 +24,7 @@ import { FeedOrders } from './feed-orders.js'
 import { hasWork, Locks } from './locks.js'
 import { Members } from './members.js'
 import { type Answered, type Asked, maxRangesPerStep, type ShareMessageName, shareMessages } from './messages.js'
+import { restoreApis, RestoreRequests } from './restore-requests.js'
 import { never, ShareGroup } from './share-group.js'
 import type { ShareParts } from './share-parts.js'
 import { StoredQueues } from './share-records.js'
@@ -46,9 +47,9 @@ const names = new Map(Object.entries(shareMessages).map(([name, { api }]) => [ap
 /** These change nothing that must be stored before their answer. */
 const deferring = new Set<ShareMessageName>(['scanned', 'orders', 'watch', 'renew', 'describe', 'list', 'explain'])
 /** The messages that a standby and a fenced cluster answer. */
-export const shareApisOutsidePrimary = (
-  ['describe', 'list', 'explain', 'orders', 'scanned', 'lettersStored'] as const
-).map((name) => shareMessages[name].api)
+export const shareApisOutsidePrimary = (['describe', 'list', 'explain', 'orders', 'scanned', 'lettersStored'] as const)
+  .map((name) => shareMessages[name].api)
+  .concat(restoreApis)
 const storeAfterMs = 1000
 /** The wall clock may jump, so times that depend on it are looked at this often. */
 const longestSleepMs = 5000
@@ -72,6 +73,7 @@ export class ShareCoordinator implements ShareParts {
   private readonly members = new Members(this)
   private readonly admin = new AdminRequests(this)
   private readonly descriptions = new Descriptions(this)
+  private readonly restores = new RestoreRequests(this, this.groups)
   private stored = new StoredQueues()
   private notes: string[] = []
   private storeAtMs = never
@@ -126,6 +128,10 @@ export class ShareCoordinator implements ShareParts {
 
   /** Returns the encoded response, or undefined if it is sent later. */
   answer(request: MachineRequest): Uint8Array | undefined {
+    if (restoreApis.includes(request.api)) {
+      this.mustStore = true
+      return this.restores.answer(request)
+    }
     const name = names.get(request.api)
     if (name === undefined) throw new StreamBusError('INVALID_REQUEST', `no coordinator serves message ${request.api}`)
     return this.handle(name, request)
