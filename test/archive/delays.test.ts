@@ -79,9 +79,6 @@ describe('a topic with delays', () => {
     expect(await first.read(topic)).to.deep.equal(left)
     await admin.alterTopicConfig(topic, { 'retention.ms': '1d' })
     await jobs.add('fresh')
-    await first.point()
-    await admin.deleteTopic(topic)
-    await first.restore({ topics: [topic] })
     const [seen, stop] = [[] as string[], new AbortController()]
     await jobs.work(
       { signal: stop.signal, endOnSignal: false, onError: () => undefined, retry: false },
@@ -91,6 +88,9 @@ describe('a topic with delays', () => {
       },
     )
     expect(seen).to.deep.equal(['fresh'])
+    await first.point()
+    await admin.deleteTopic(topic)
+    await first.restore({ topics: [topic] })
     expect(await jobs.describe()).to.include({ delayed: 2, done: 1 })
     await first.point()
     await client.close()
