@@ -5,6 +5,8 @@
 import { useSignal } from '@preact/signals'
 import { useEffect, useLayoutEffect, useRef } from 'preact/hooks'
 import { aliasOf } from '#core/base/text/name-alias.js'
+import { visibleInLine } from '#core/base/text/safe-text.js'
+import { isQueue } from '#core/coordinators/common/group-page.js'
 import { listGroups, listTopics } from '../store/broker.js'
 import { useAnswer } from '../store/answer.js'
 import { closeDialog, Modal, showDialog } from '../parts/dialog.js'
@@ -65,12 +67,14 @@ function useEntries(text: string): Entry[] {
       note: writtenPerS < 0 ? '' : rateText(writtenPerS),
       run: () => go(hrefOf(['topics', name])),
     }))
-  const groups = (answer.value.value?.groups ?? []).map(({ group, members }) => ({
-    kind: 'Group',
-    name: aliasOf(group),
-    note: members === 0 ? 'nobody reads' : countOf(members, 'member'),
-    run: () => go(hrefOf(['groups', aliasOf(group)])),
-  }))
+  const groups = (answer.value.value?.groups ?? []).map((info) => {
+    const name = aliasOf(info.group)
+    const [kind, page, who, nobody] = isQueue(info)
+      ? ['Queue', 'queues', 'worker', 'no worker']
+      : ['Group', 'groups', 'member', 'nobody reads']
+    const note = info.members === 0 ? nobody : countOf(info.members, who)
+    return { kind, name: visibleInLine(name), note, run: () => go(hrefOf([page, name])) }
+  })
   const places = pages.value
     .filter(fits)
     .map(({ path, name, key }) => ({ kind: 'Page', name, note: `G ${key.toUpperCase()}`, run: () => go(`/${path}`) }))

@@ -3,10 +3,11 @@
  * Runs on: browsers. Touches: the broker.
  */
 import { memberTag } from '#core/client/member-tag.js'
+import { isQueue } from '#core/coordinators/common/group-page.js'
 import type { PartitionLag } from '#core/wire/protocol/codecs.generated.js'
 import { aliasOf } from '#core/base/text/name-alias.js'
 import { deadLetterTopicsOf } from '#src/client/processing/dead-letter-reader.js'
-import { hrefOf } from '../frame/address.js'
+import { hrefOf, replace } from '../frame/address.js'
 import { may } from '../frame/session.js'
 import { Button, Command, commandLine } from '../parts/button.js'
 import { showDialog } from '../parts/dialog.js'
@@ -18,6 +19,7 @@ import {
   describeGroup,
   type GroupDescription,
   type GroupMember,
+  listGroups,
   type StoppedPartition,
   stoppedPartitions,
 } from '../store/broker.js'
@@ -177,6 +179,21 @@ export function TopicLinks({ topics }: { topics: readonly string[] }) {
   )
 }
 
+/** A queue has its name among the groups, so its address here leads to its own page. */
+function NoGroup({ name }: { name: string }) {
+  useAnswer(async (client, signal) => {
+    const [first] = (await listGroups(client, { prefix: name, after: '', limit: 1 }, signal)).groups
+    if (first?.group === name && isQueue(first)) replace(hrefOf(['queues', aliasOf(name)]))
+  }, name)
+  return (
+    <Notice title="There is no group of this name" text="It may have been deleted, or never committed a position.">
+      <a class="button main" href="/groups">
+        All groups
+      </a>
+    </Notice>
+  )
+}
+
 export function Group({ name }: { name: string }) {
   const asked = useAnswer<GroupState>(
     async (client, signal) => {
@@ -197,11 +214,7 @@ export function Group({ name }: { name: string }) {
     return (
       <>
         <Title text={aliasOf(name)} />
-        <Notice title="There is no group of this name" text="It may have been deleted, or never committed a position.">
-          <a class="button main" href="/groups">
-            All groups
-          </a>
-        </Notice>
+        <NoGroup name={name} />
       </>
     )
   }

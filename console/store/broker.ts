@@ -17,6 +17,9 @@ import {
   type ListGroupsRequest,
   type ListGroupsResponse,
   type ListKeysRequest,
+  type ListQueuesRequest,
+  readListQueuesResponse,
+  writeListQueuesRequest,
   type ListKeysResponse,
   readListKeysResponse,
   writeListKeysRequest,
@@ -45,6 +48,7 @@ import {
   writeGetHistoryRequest,
   writeListTopicsRequest,
 } from '#core/wire/protocol/codecs.generated.js'
+import type { QueueSummary } from '#core/wire/protocol/queue-documents.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { Client } from '#src/client/exports.js'
 import type { ConnectionUser } from '#src/client/connection.js'
@@ -127,6 +131,18 @@ export async function groupNames(client: Client, prefix: string, signal: AbortSi
     after = page.next
   } while (after !== '')
   return names
+}
+
+export interface QueuePage {
+  readonly queues: readonly QueueSummary[]
+  /** Empty if there are no more. */
+  readonly next: string
+}
+
+export async function listQueues(client: Client, query: ListQueuesRequest, signal: AbortSignal): Promise<QueuePage> {
+  const write = (writer: ByteWriter) => writeListQueuesRequest(writer, query)
+  const read = (reader: ByteReader) => new TextDecoder().decode(readListQueuesResponse(reader).json)
+  return JSON.parse(await ask(client, Api.ListQueues, write, read, signal)) as QueuePage
 }
 
 export function groupLag(client: Client, group: string, signal: AbortSignal): Promise<GroupLagResponse> {

@@ -4,6 +4,7 @@
  */
 import { useSignal } from '@preact/signals'
 import { useEffect, useMemo, useRef } from 'preact/hooks'
+import { kafkaLetterPrefix } from '#core/wire/protocol/dead-letter-headers.js'
 import { decodedHeaders } from '#core/wire/schemas/framing.js'
 import type { Client, Producer } from '#src/client/exports.js'
 import { againHeader, deadLetterPrefix } from '#src/client/processing/dead-letters.js'
@@ -67,13 +68,32 @@ function editableText(record: ShownRecord | undefined): string {
         .join('')
 }
 
-/** The group that failed on a dead letter; empty for other records. */
+function letterFact(record: ShownRecord | undefined, name: string, prefix = deadLetterPrefix): string {
+  const value = record?.headers.find((header) => header.name === prefix + name)?.value
+  return (value && textOf(value)) ?? ''
+}
+
+function isOfQueue(record: ShownRecord | undefined): boolean {
+  const group = letterFact(record, 'group')
+  return group !== '' && letterFact(record, 'group', kafkaLetterPrefix) === group
+}
+
+/** The consumer group that failed on a dead letter; empty for other records. */
 function failedGroupOf(record: ShownRecord | undefined): string {
-  const fact = (name: string) => {
-    const value = record?.headers.find((header) => header.name === deadLetterPrefix + name)?.value
-    return (value && textOf(value)) ?? ''
-  }
-  return fact('topic') === record?.topic ? '' : fact('group')
+  return letterFact(record, 'topic') === record?.topic || isOfQueue(record) ? '' : letterFact(record, 'group')
+}
+
+/** A queue doesn't read its dead letters, so a copy here would reach no worker. */
+function QueueLetterNote({ letter }: { letter: ShownRecord | undefined }) {
+  const topic = letterFact(letter, 'topic')
+  if (!isOfQueue(letter) || topic === letter?.topic) return null
+  const like = `${letterFact(letter, 'partition')}:${letterFact(letter, 'offset')}`
+  return (
+    <p class="warn">
+      This is a queue’s dead letter, and no worker gets a copy that you send here.{' '}
+      <a href={hrefOf(['topics', topic, 'produce'], { like })}>Add a corrected job to its topic</a> instead.
+    </p>
+  )
 }
 
 function headersText(record: ShownRecord | undefined): string {
@@ -257,6 +277,7 @@ function Form({ topic, start: { partitionCount, like, subjects } }: { topic: str
           </button>
           <kbd>Ctrl Enter</kbd>
           {addressee !== undefined && <p>Only group {addressee} gets this record, in place of the dead letter.</p>}
+          <QueueLetterNote letter={like} />
           {isDoubted && error.value === undefined && (
             <p class="bad" role="alert">
               Not sent yet: the value is not valid JSON.

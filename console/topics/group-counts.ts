@@ -1,12 +1,13 @@
 /**
- * How many groups read each topic. The broker answers for one group at a time, and leaves out the groups and topics
- * that the token may not see.
+ * How many groups and queues read each topic. The broker answers for one group at a time, and leaves out the groups
+ * and topics that the token may not see.
  * Runs on: browsers. Touches: the broker.
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { isQueue } from '#core/coordinators/common/group-page.js'
 import type { Client } from '#src/client/exports.js'
 import { partialGroupLag } from '../groups/partial-lag.js'
-import { listGroups } from '../store/broker.js'
+import { listGroups, listQueues } from '../store/broker.js'
 import { exactText, none } from '../words.js'
 
 export interface GroupCounts {
@@ -21,15 +22,21 @@ const maxPartitions = 10_000
 const groupsAtOnce = 4
 
 export async function countGroups(client: Client, signal: AbortSignal): Promise<GroupCounts> {
-  const { groups, next } = await listGroups(client, { prefix: '', after: '', limit: maxGroups }, signal)
+  const { groups: listed, next } = await listGroups(client, { prefix: '', after: '', limit: maxGroups }, signal)
   const byTopic = new Map<string, number>()
+  const count = (topic: string) => byTopic.set(topic, (byTopic.get(topic) ?? 0) + 1)
+  const groups = listed.filter((one) => !isQueue(one))
+  if (groups.length < listed.length) {
+    const { queues } = await listQueues(client, { prefix: '', after: '', limit: maxGroups }, signal)
+    for (const topic of queues.flatMap(({ topics }) => topics)) count(topic)
+  }
   let partitionCount = 0
   for (let start = 0; start < groups.length; start += groupsAtOnce) {
     if (partitionCount >= maxPartitions) return { byTopic, isWhole: false }
     const asked = groups.slice(start, start + groupsAtOnce).map(({ group }) => partitionsOf(client, group, signal))
     for (const partitions of await Promise.all(asked)) {
       partitionCount += partitions.length
-      for (const topic of new Set(partitions.map((one) => one.topic))) byTopic.set(topic, (byTopic.get(topic) ?? 0) + 1)
+      for (const topic of new Set(partitions.map((one) => one.topic))) count(topic)
     }
   }
   return { byTopic, isWhole: next === '' }

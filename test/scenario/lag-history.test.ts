@@ -42,4 +42,21 @@ describe('the lag of the last hour', () => {
     await consumer.close()
     await running
   })
+
+  it('spends none of these places on queues', async () => {
+    await client.admin().createTopic({ name: 'jobs' })
+    const { topicId } = await client.admin().describeTopic('jobs')
+    for (const { group } of await client.admin().listGroups()) await client.admin().deleteGroup(group)
+    const settings = [{ name: 'errors.deadletterqueue.topic.name', value: '' }]
+    const open = (_: unknown, index: number) =>
+      askBroker(client, 'OpenQueue', { group: `a-${index}`, topic: 'jobs', partitions: 1, isWorker: true, settings })
+    await Promise.all(Array.from({ length: 2 * fixedLimits.sampledGroups }, open))
+    const groups = Array.from({ length: 20 }, (_, index) => `late-${index}`)
+    const offsets = [{ topicId, partition: 0, offset: 0, leaderEpoch: -1, metadata: '' }]
+    for (const group of groups)
+      await askBroker(client, 'CommitOffsets', { group, memberId: '', memberEpoch: -1, offsets })
+    const isSampled = async (group: string) =>
+      (await askBroker(client, 'GetGroupHistory', { group })).lagRecords.length > 0
+    await until('all groups are sampled', async () => !(await Promise.all(groups.map(isSampled))).includes(false))
+  })
 })

@@ -29,3 +29,21 @@ export function firstPage(sorted: readonly GroupInfo[], limit: number): ListGrou
   const groups = fittingRows(sorted.slice(0, sorted[0]?.group === '' ? Math.max(limit, 2) : limit))
   return { groups, next: groups.length < sorted.length ? groups.at(-1)!.group : '' }
 }
+
+/** A list of groups includes the queues, which have no offsets and no lag. */
+export const isQueue = ({ kind }: Pick<GroupInfo, 'kind'>): boolean => kind === 'share'
+
+/** Returns the first `limit` groups that aren't queues. It asks for one page, unless that has queues. */
+export async function firstConsumerGroups(
+  limit: number,
+  pageOf: (page: { readonly after: string; readonly limit: number }) => Promise<ListGroupsResponse>,
+): Promise<{ groups: GroupInfo[]; hasMore: boolean }> {
+  const groups: GroupInfo[] = []
+  for (let after = ''; ; ) {
+    const { groups: listed, next } = await pageOf({ after, limit: after === '' ? limit : 0 })
+    groups.push(...listed.filter((one) => !isQueue(one)))
+    if (next === '' || groups.length >= limit || !listed.some(isQueue))
+      return { groups: groups.slice(0, limit), hasMore: next !== '' || groups.length > limit }
+    after = next
+  }
+}

@@ -7,6 +7,7 @@ import { ByteReader } from '#core/base/bytes/byte-reader.js'
 import { ByteWriter } from '#core/base/bytes/byte-writer.js'
 import { isCount, isFlag, isNumber, isText, listOf, maybe, objectOf } from '#core/base/text/json-shape.js'
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
+import { firstConsumerGroups } from '#core/coordinators/common/group-page.js'
 import * as codecs from '#core/wire/protocol/codecs.generated.js'
 import { aliasOf } from '#core/base/text/name-alias.js'
 import { partialLagOf, watcher } from '../groups/group-lag.js'
@@ -128,16 +129,21 @@ export class LagSampler {
   private async ownGroups(): Promise<string[]> {
     const { groups: proxy, context } = this.services
     const { cluster } = context
-    const writer = new ByteWriter()
-    codecs.writeListGroupsRequest(writer, { prefix: '', after: '', limit: fixedLimits.sampledGroups })
+    const groupsAt = (partitionId: number) =>
+      firstConsumerGroups(fixedLimits.sampledGroups, async (page) => {
+        const writer = new ByteWriter()
+        codecs.writeListGroupsRequest(writer, { prefix: '', ...page })
+        const asked = proxy.send(watcher, partitionId, codecs.Api.ListGroups, writer.copy())
+        if (page.after !== '') context.router.flushShards()
+        return codecs.readListGroupsResponse(new ByteReader(await asked))
+      })
     const asking = partitionInfosOf(cluster, await proxy.stateTopic())
       .filter(({ leader }) => cluster.leaders === undefined || leader === cluster.brokerId)
-      .map(({ partitionId }) => proxy.send(watcher, partitionId, codecs.Api.ListGroups, writer.copy()))
+      .map(({ partitionId }) => groupsAt(partitionId))
     context.router.flushShards()
     // A coordinator that is still loading has its turn in the next round.
-    const answers = (await Promise.allSettled(asking)).flatMap((one) => (one.status === 'fulfilled' ? [one.value] : []))
-    return answers
-      .flatMap((answer) => codecs.readListGroupsResponse(new ByteReader(answer)).groups)
+    return (await Promise.allSettled(asking))
+      .flatMap((one) => (one.status === 'fulfilled' ? one.value.groups : []))
       .sort((one, other) => Number(other.members > 0) - Number(one.members > 0))
       .slice(0, fixedLimits.sampledGroups)
       .map(({ group }) => group)

@@ -3,6 +3,7 @@
  * are sampled one after another, at a pace that costs about a hundredth of a core.
  * Runs on: front-end threads. Touches: the coordinators and shards through FrontEndServices.
  */
+import { isQueue } from '#core/coordinators/common/group-page.js'
 import type { GroupLagSummary, PartitionLag } from '#core/wire/protocol/codecs.generated.js'
 import { lagOf, watcher } from './group-lag.js'
 import { listPage } from './group-list.js'
@@ -149,7 +150,7 @@ export class GroupLags {
     let after = ''
     do {
       const page = await listPage(this.services.groups, watcher, { prefix: '', after, limit: listedGroups })
-      for (const { group } of page.groups) {
+      for (const { group } of page.groups.filter((one) => !isQueue(one))) {
         if (!this.isWanted) return
         const summary = await this.summaryOf(group, late).catch(() => this.known.get(group))
         if (summary !== undefined) {
@@ -159,6 +160,7 @@ export class GroupLags {
         await this.pause(pauseMs)
       }
       after = page.next
+      if (page.groups.some(isQueue)) await this.pause(pauseMs)
     } while (after !== '')
     this.known = seen
     this.late = late
