@@ -71,6 +71,7 @@ function groupRequests(groupId: string, topic: string, suffix: string): Request[
   const joining = { groupId: `${groupId}.${suffix}`, memberId: suffix, rebalanceTimeoutMs: 10_000, topicPartitions: [] }
   const member = { groupId, memberId: 'stranger', generationId: 7, sessionTimeoutMs: 10_000, protocolType: 'consumer' }
   const both = `${groupId} with ${topic}`
+  const resources = [{ resourceType: 32, resourceName: groupId, configs: [] }]
   return [
     ['FindCoordinator', `group ${groupId}`, { keyType: 0, coordinatorKeys: [groupId] }],
     ['JoinGroup', groupId, { ...member, protocols: [{ name: 'range', metadata: new Uint8Array(0) }] }],
@@ -84,6 +85,14 @@ function groupRequests(groupId: string, topic: string, suffix: string): Request[
     ['OffsetFetch', both, { groupId, topics: [{ name: topic, partitionIndexes: [0] }] }, 7],
     ['OffsetFetch', `all of ${groupId}`, { groupId, topics: null }, 7],
     ['OffsetDelete', `${both}.absent`, { groupId, topics: offsetsOf(`${topic}.absent`) }],
+    ['ShareGroupHeartbeat', both, { ...member, memberEpoch: 7, subscribedTopicNames: [topic] }],
+    ['ShareFetch', groupId, { ...member, shareSessionEpoch: 7 }],
+    ['ShareAcknowledge', groupId, { ...member, shareSessionEpoch: 7 }],
+    ['ShareGroupDescribe', groupId, { groupIds: [groupId] }],
+    ['DescribeShareGroupOffsets', groupId, { groups: [{ groupId, topics: [] }] }],
+    ['AlterShareGroupOffsets', groupId, { groupId }],
+    ['DeleteShareGroupOffsets', groupId, { groupId }],
+    ['IncrementalAlterConfigs', `group ${groupId}`, { resources, validateOnly: true }],
     ['DeleteGroups', `${groupId}.absent`, { groupsNames: [`${groupId}.absent`] }],
   ]
 }

@@ -5,7 +5,7 @@
 import { expect } from 'chai'
 import { seedOfRun } from '../../bench/support/random.js'
 import { type KafkaBrokers, oneBroker } from './brokers.js'
-import { differencesOf, play, waves } from './comparison/compare.js'
+import { differencesOf, play, shareWave, waves } from './comparison/compare.js'
 import { differences } from './comparison/differences.js'
 import type { Round, Script } from './comparison/player.js'
 import { skipWithout } from './program.js'
@@ -17,6 +17,9 @@ log.index.size.max.bytes=10485760
 controller.quorum.append.linger.ms=0
 group.consumer.assignment.interval.ms=0
 group.consumer.assignor.offload.enable=false
+group.share.assignment.interval.ms=0
+group.share.assignor.offload.enable=false
+group.share.min.record.lock.duration.ms=1000
 `
 const patterns = differences.flatMap(({ lines = [] }) => lines)
 
@@ -43,13 +46,13 @@ describe('the answers of Kafka and of StreamBus', () => {
     return ours.flatMap((one) => differencesOf(theirs, one)).map((line) => `${name}: ${line}`)
   }
 
-  /** Returns the differences, all of which the table has. */
+  /** Returns the differences, all of which the table has. The second round also has the scripts of share groups. */
   async function expectListed(seed: number, rounds: readonly Round[], grep: string): Promise<string[]> {
     const replay = `STREAMBUS_SEED=${seed} npm test -- test/kafka/comparison.test.ts --grep '${grep}'`
     console.log(`    seed ${seed}; replay: ${replay}`)
     const lines: string[] = []
     for (const round of rounds) {
-      for (const wave of waves) {
+      for (const wave of round === rounds[1] ? [...waves, shareWave] : waves) {
         lines.push(...(await Promise.all(Object.entries(wave).map((entry) => compare(round, entry)))).flat())
       }
     }

@@ -91,6 +91,21 @@ export const bearerClients = {
   },
   librdkafka: inPython('confluent-kafka', 'test/kafka/bearer/bearer.py'),
 }
+
+export const shareWorkers = {
+  Java: inJava('test/kafka/share-workers/ShareWorker.java'),
+  'confluent-kafka': inPython('confluent-kafka', 'test/kafka/share-workers/share_worker.py'),
+}
+
+/** The tests that ship in franz-go's module, compiled where Go keeps it. */
+export const testsOfFranzGo: Example = {
+  needs: ['go'],
+  async build() {
+    const build: Command = ['go', 'test', '-c', '-vet=off', '-o', 'tests', 'github.com/twmb/franz-go/pkg/kgo']
+    return [`${await installed(filesOf('franz-go', 'go.mod', 'go.sum'), build)}/tests`]
+  },
+}
+
 export const adminInSarama = inGo('sarama', 'test/kafka/sarama_admin.go')
 
 export function withKip848(example: Example): Example {

@@ -99,6 +99,41 @@ describe("Kafka's own tools", () => {
     })
   }
 
+  const shareGroups = (options: string) => tool('consumer.group.ShareGroupCommand', options)
+  const shareConsumer = (options: string) => tool('consumer.ConsoleShareConsumer', '--topic jobs --group crew', options)
+  const startAndLag = async () =>
+    /^crew +jobs +0 +\S+ +(\S+) +(\S+)/m.exec(await shareGroups('--describe --group crew'))?.slice(1)
+
+  it('change the settings of a share group before it exists', async () => {
+    const configs = (options: string) => tool('kafka.admin.ConfigCommand', '--entity-type groups', options)
+    await configs('--entity-name crew --alter --add-config share.auto.offset.reset=earliest')
+    expect(await configs('--entity-name crew --describe')).to.include('share.auto.offset.reset=earliest')
+    expect(await configs('--describe')).to.match(/group crew are:\s+share.auto.offset.reset=earliest/)
+    expect(await configs('--entity-name crew --describe --all')).to.include('share.delivery.count.limit=5')
+  })
+
+  it('release and accept records in a share group', async () => {
+    await topics('--create --topic jobs')
+    await brokers.client.producer().send({ topic: 'jobs', value: 'mail' })
+    const deliveries = await shareConsumer('--release --max-messages 2 --formatter-property print.delivery=true')
+    expect(deliveries).to.match(/Delivery:1\tmail\nDelivery:2\tmail\n/)
+    expect(await startAndLag()).to.deep.equal(['0', '1'])
+    expect(await shareConsumer('--max-messages 1')).to.include('mail')
+    expect(await startAndLag()).to.deep.equal(['1', '0'])
+  })
+
+  it('administer the share group', async () => {
+    expect(await shareGroups('--list --state empty')).to.include('crew')
+    expect(await shareGroups('--describe --group crew --state')).to.match(/Empty +0/)
+    expect(await tool('GroupsCommand', '--list')).to.match(/crew +Share +share/)
+    await shareGroups('--group crew --topic jobs --reset-offsets --to-earliest --execute')
+    expect(await startAndLag()).to.deep.equal(['0', '1'])
+    await shareGroups('--group crew --topic jobs --delete-offsets')
+    expect(await startAndLag()).to.equal(undefined)
+    await shareGroups('--group crew --delete')
+    expect(await shareGroups('--list')).not.to.include('crew')
+  })
+
   it('delete records', async () => {
     const folder = mkdtempSync(`${tmpdir()}/streambus-tools-`)
     const partitions = [{ topic: 'orders', partition: 1, offset: 7 }]
@@ -112,6 +147,12 @@ describe("Kafka's own tools", () => {
   it('produce at full speed', async () => {
     await tool('ProducerPerformance', '--topic orders --num-records 50000 --record-size 100 --throughput -1')
     expect(await offsetsAt('latest')).to.equal(recordCount + 50_000)
+  })
+
+  it('consume at full speed in a share group', async () => {
+    await tool('kafka.admin.ConfigCommand', '--group fast --alter --add-config share.auto.offset.reset=earliest')
+    const text = await tool('ShareConsumerPerformance', '--topic orders --group fast --threads 2 --num-records 50000')
+    expect(Number(/, (\d+), \d+\n/.exec(text)?.[1]), text).to.be.at.least(50_000)
   })
 
   it('delete the topic', async () => {

@@ -7,7 +7,7 @@ import { connect, type Socket } from 'node:net'
 import { type ConnectionOptions, connect as connectTls } from 'node:tls'
 import { KafkaReader, KafkaWriter, zeroUuid } from '#core/wire/kafka/kafka-wire.js'
 import * as kafka from '#core/wire/kafka/messages.generated.js'
-import { apiTable } from '#workers/kafka/api-table.js'
+import type { KafkaMessage } from '#workers/kafka/api.js'
 import { FrameDecoder } from '#workers/shared/kafka-lane/frame-decoder.js'
 
 type Codecs = typeof kafka
@@ -23,8 +23,8 @@ export type ResponseOf<Name extends ApiName> = ReturnType<Codecs[`default${Name}
 
 const codecs: Codecs = { ...kafka }
 
-function messageOf(name: ApiName) {
-  return apiTable.find(({ message }) => message.name === name)!.message
+export function messageOf(name: ApiName): KafkaMessage<unknown, unknown> {
+  return codecs[`${name[0]!.toLowerCase()}${name.slice(1)}Message` as `${Uncapitalize<ApiName>}Message`]
 }
 
 /** Fields that are left out have their defaults. */

@@ -73,6 +73,7 @@ const foreignPrograms = [
   'test/kafka/copiers/',
   'test/kafka/read_committed.go',
   'test/kafka/sarama_admin.go',
+  'test/kafka/share-workers/',
   'test/tracing/collector/',
 ]
 const languages = ['go', 'java', 'python', 'rust'] as const

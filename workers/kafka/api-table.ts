@@ -7,7 +7,7 @@
 import { errorTable } from '#core/base/errors/error-table.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import * as kafka from '#core/wire/kafka/messages.generated.js'
-import { hasTransactions } from '#core/cluster/metadata/feature-level.js'
+import { hasLevel8, hasTransactions } from '#core/cluster/metadata/feature-level.js'
 import type { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
 import { createAcls, deleteAcls, describeAcls } from './access/acls.js'
 import { alterUserScramCredentials, describeUserScramCredentials } from './access/passwords.js'
@@ -25,6 +25,7 @@ import { createPartitions, createTopics, deleteTopics } from './apis/topics.js'
 import { fetch } from './fetching/fetch.js'
 import { groupApis } from './groups/group-apis.js'
 import { saslAuthenticate, saslHandshake } from './login.js'
+import { shareApis } from './share/share-apis.js'
 import {
   describeProducers,
   describeTransactions,
@@ -34,7 +35,11 @@ import {
 import { addOffsetsToTxn, addPartitionsToTxn, endTxn, txnOffsetCommit } from './transactions/producing.js'
 
 const apiVersions = listenerApi(kafka.apiVersionsMessage, {
-  handle: (_, { broker }) => ({ ...versionsOf(apiTable), ...featuresOf(broker.image()) }),
+  handle(_, { broker }) {
+    const image = broker.image()
+    const apis = hasLevel8(image) ? apiTable : apiTable.filter((api) => !shareApis.includes(api))
+    return { ...versionsOf(apis), ...featuresOf(image) }
+  },
 })
 
 /** Answers a newer client in the format of version 0, with the versions that it may try. */
@@ -58,6 +63,7 @@ export const apiTable: readonly ListenerApi[] = [
   [describeUserScramCredentials, alterUserScramCredentials],
   [alterPartitionReassignments, listPartitionReassignments, electLeaders, describeQuorum],
   groupApis,
+  shareApis,
   [addPartitionsToTxn, addOffsetsToTxn, txnOffsetCommit, endTxn],
   [listTransactions, describeTransactions, describeProducers, writeTxnMarkers],
 ]
@@ -77,14 +83,15 @@ export function apiFor(key: number, version: number): ListenerApi {
   throw new StreamBusError('UNSUPPORTED_VERSION', `the client sent ${name} version ${version}; use ${low} to ${high}`)
 }
 
-/** Clients use a new epoch for each transaction (KIP-890) only if they find this feature. */
+/** Clients use a new epoch for each transaction (KIP-890) only if they find the feature of transactions. */
 function featuresOf(image: MetadataImage): Partial<kafka.ApiVersionsResponse> {
   if (!hasTransactions(image)) return {}
-  const name = 'transaction.version'
+  const levels = Object.entries({ 'transaction.version': 2, ...(hasLevel8(image) && { 'share.version': 1 }) })
   return {
-    supportedFeatures: [{ name, minVersion: 1, maxVersion: 2 }],
-    finalizedFeaturesEpoch: 1,
-    finalizedFeatures: [{ name, minVersionLevel: 2, maxVersionLevel: 2 }],
+    supportedFeatures: levels.map(([name, level]) => ({ name, minVersion: 1, maxVersion: level })),
+    // Clients keep the features with the highest epoch.
+    finalizedFeaturesEpoch: levels.length,
+    finalizedFeatures: levels.map(([name, level]) => ({ name, minVersionLevel: level, maxVersionLevel: level })),
   }
 }
 

@@ -13,7 +13,7 @@ import { type ListedConnection, patienceMs } from '#core/frontend/figures/connec
 import { nobody, type Principal } from '#core/frontend/auth/principal.js'
 import { readIntoSharedBuffer } from '#core/frontend/connections/socket-reads.js'
 import { Usage } from '#core/frontend/connections/usage.js'
-import { fetchMessage, produceMessage, type ProduceRequest } from '#core/wire/kafka/messages.generated.js'
+import { produceMessage, type ProduceRequest } from '#core/wire/kafka/messages.generated.js'
 import type { KafkaCaller } from './api.js'
 import type { Account } from '#core/frontend/fair/account.js'
 import { receiveMsPerByte } from '#core/frontend/fair/thread-gate.js'
@@ -24,7 +24,7 @@ import { ReadAhead } from './fetching/read-ahead.js'
 import { FrameDecoder } from '../shared/kafka-lane/frame-decoder.js'
 import type { CloseReason } from '../shared/kafka-lane/kafka-metrics.js'
 import type { KafkaThread } from './kafka-thread.js'
-import { KafkaQuota } from './kafka-quota.js'
+import { fetchKeys, KafkaQuota } from './kafka-quota.js'
 import type { LaneResponse } from '../shared/kafka-lane/lane-response.js'
 import type { LoanRest } from '../shared/kafka-lane/loan-rest.js'
 import { ConnectionLane } from './lane/connection-lane.js'
@@ -385,7 +385,7 @@ export class KafkaConnection implements KafkaCaller, Connection {
     const { head, clientId, body, request, elementCount } = readRequest(frame)
     if (this.isAbandoned && (request as ProduceRequest).acks !== 0) return this.close()
     this.login.admit(head.api.message)
-    this.movesRecords ||= pending.isProduce || head.api.message.key === fetchMessage.key
+    this.movesRecords ||= pending.isProduce || fetchKeys.has(head.api.message.key)
     // A slice would keep all of a long id in memory.
     this.clientId = clientId.length <= listedCharacters ? clientId : clientId.split('', listedCharacters).join('')
     this.lastRequest = head.api.message.name
@@ -534,6 +534,7 @@ export class KafkaConnection implements KafkaCaller, Connection {
     this.broker.bufferBudget.delete(this)
     this.broker.connections.delete(this)
     this.broker.commitConnections.delete(this)
+    this.broker.shareSessions.connectionClosed(this)
     this.onAbort?.()
   }
 }

@@ -9,12 +9,14 @@ import * as kafka from '#core/wire/kafka/messages.generated.js'
 import type { RequestHead } from './envelope.js'
 
 const { key: produceKey } = kafka.produceMessage
+export const fetchKeys: ReadonlySet<number> = new Set([kafka.fetchMessage.key, kafka.shareFetchMessage.key])
 /** They keep a login and a group's member alive. Their time still counts. */
 const neverHeld: ReadonlySet<number> = new Set([
   kafka.saslHandshakeMessage.key,
   kafka.saslAuthenticateMessage.key,
   kafka.heartbeatMessage.key,
   kafka.consumerGroupHeartbeatMessage.key,
+  kafka.shareGroupHeartbeatMessage.key,
 ])
 /** The version from which a client repeats a request that got THROTTLING_QUOTA_EXCEEDED (KIP-599). */
 const retriedFrom: ReadonlyMap<number, number> = new Map([
@@ -73,7 +75,7 @@ export class KafkaQuota extends ClientQuota {
   throttleTimeMs(key: number): number {
     const { rates } = this
     const own = key === produceKey ? rates.producer_byte_rate : undefined
-    const read = key === kafka.fetchMessage.key ? rates.consumer_byte_rate : undefined
+    const read = fetchKeys.has(key) ? rates.consumer_byte_rate : undefined
     const mutation = retriedFrom.has(key) ? rates.controller_mutation_rate : undefined
     const debtMs = Math.max(
       ...[own ?? read ?? mutation, rates.request_percentage].map((one) => one?.bucket.debtMs() ?? 0),

@@ -23,11 +23,13 @@ import { ProduceLane } from '../shared/kafka-lane/produce-lane.js'
 import { SocketLender } from './lane/socket-lender.js'
 import { BufferBudget } from './buffer-budget.js'
 import { Servers } from './servers.js'
+import { ShareSessions } from './share/share-sessions.js'
 
 export class KafkaThread extends FrontEndThread<KafkaConnection, KafkaCluster, KafkaMetrics> implements KafkaBroker {
   readonly settings: KafkaSettings
   readonly credentials: Credentials = new Credentials(this.authenticator, this.tokens)
   readonly commitConnections = new CommitConnections()
+  readonly shareSessions: ShareSessions = new ShareSessions(this)
   readonly bufferBudget: BufferBudget
   readonly watch: PartitionWatch
   readonly lane = new ProduceLane()

@@ -240,6 +240,11 @@ export const fixedLimits = {
   kafkaRequestElements: 65_536,
   /** Partitions in the fetch sessions of all Kafka clients together. */
   kafkaSessionPartitions: 65_536,
+  /** The share sessions of a Kafka listener, as in Kafka, and all their partitions. A principal may have half. */
+  kafkaShareSessions: 2000,
+  kafkaSharePartitions: 500_000,
+  /** The ranges with one outcome in a request's acknowledgements of a partition. */
+  kafkaShareRanges: 4000,
   /** Offsets in one commit for partitions that the commit has already named. */
   kafkaRepeatedOffsets: 1000,
   /** Members for which the broker remembers that their last commit came through a given connection. */

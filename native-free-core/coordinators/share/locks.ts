@@ -7,7 +7,6 @@
  *     +--- backoff <--+--> dying --its letter is stored--> done      (rejected, or out of attempts)
  */
 import { queueLimits } from '#core/base/config/queue-limits.js'
-import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { shown } from '../common/names.js'
 import type { JobRun } from './job-run.js'
 import type { JobWindow } from './job-window.js'
@@ -39,10 +38,6 @@ export class Locks {
   take(asked: Asked<'take'>): Answered<'take'> {
     const group = this.parts.named(asked.group)
     const { clock, topics } = this.parts
-    const isRenewal = ({ ranges }: Settlement): boolean => ranges.some((one) => one.outcome === 'renew' && one.lock < 0)
-    if (!group.config.mayRenew && asked.settlements.some(isRenewal)) {
-      throw new StreamBusError('INVALID_RECORD_STATE', `queue ${shown(group.id)} does not allow renewing locks`)
-    }
     const unknown = asked.from.flatMap(({ topicId, partitions }) => {
       // Kafka's members name their partitions, and get topics only by subscribing.
       return partitions !== null || group.topics.has(topicId) ? [] : (topics.topicById(topicId) ?? [])
@@ -142,12 +137,14 @@ export class Locks {
   private settle(group: ShareGroup, workerId: string, settlement: Settlement): boolean {
     const window = group.windowAt(settlement)
     if (window === undefined) return false
+    const ranges = withoutFinished(window, settlement.ranges)
     let endOffset = 0
-    for (const range of settlement.ranges) {
+    for (const range of ranges) {
+      if (range.outcome === 'renew' && range.lock < 0 && !group.config.mayRenew) return false
       if (range.offset < endOffset || range.count <= 0 || !holds(window, workerId, range)) return false
       endOffset = range.offset + range.count
     }
-    for (const range of settlement.ranges) {
+    for (const range of ranges) {
       for (let offset = range.offset; offset < range.offset + range.count; ) {
         const whole = window.runAt(offset)!
         if (whole.offset < offset) this.splitLocked(group, window, whole, offset - whole.offset)
@@ -308,6 +305,18 @@ function windowsIn(group: ShareGroup, from: readonly Selection[]): JobWindow[] {
 function addRange(taken: Taken, window: JobWindow, { offset, count, attempts: attempt, lock }: JobRun): void {
   if (!taken.has(window)) taken.set(window, [])
   taken.get(window)!.push({ offset, count, attempt, lock })
+}
+
+/** Kafka's members, which name no lock, may acknowledge offsets below the start offset again. That changes nothing. */
+function withoutFinished({ runs, cursors }: JobWindow, ranges: readonly Settled[]): readonly Settled[] {
+  const startOffset = runs[0]?.offset ?? cursors.offset
+  const isEarly = ({ lock, offset }: Settled): boolean => lock < 0 && offset < startOffset
+  if (!ranges.some(isEarly)) return ranges
+  return ranges.flatMap((range) => {
+    if (!isEarly(range)) return range
+    const count = range.offset + range.count - startOffset
+    return count > 0 ? { ...range, offset: startOffset, count } : []
+  })
 }
 
 function holds(window: JobWindow, worker: string, { offset, count, lock }: Settled): boolean {

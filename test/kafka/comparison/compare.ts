@@ -6,6 +6,7 @@ import * as groupScripts from './group-scripts.js'
 import * as operatorScripts from './operator-scripts.js'
 import { type Broker, Player, type Round, type Script, type Transcript } from './player.js'
 import * as recordScripts from './record-scripts.js'
+import * as shareScripts from './share-scripts.js'
 import * as topicScripts from './topic-scripts.js'
 import * as transactionScripts from './transaction-scripts.js'
 
@@ -23,6 +24,9 @@ export const waves: readonly Readonly<Record<string, Script>>[] = [
   { transactionalOffsets },
   { consumerGroups },
 ]
+
+/** These take longer, and their requests have few versions. So only some rounds have them. */
+export const shareWave: Readonly<Record<string, Script>> = { ...shareScripts }
 
 export async function play(broker: Broker, round: Round, name: string, script: Script): Promise<Transcript> {
   const player = new Player(broker, round, name)

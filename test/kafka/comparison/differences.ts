@@ -17,12 +17,12 @@ export const differences: readonly Difference[] = [
   {
     subject: 'Not offered',
     behaviour:
-      'Delegation tokens, Kerberos, share groups, the `streams` group protocol, two-phase ' +
+      'Delegation tokens, Kerberos, the `streams` group protocol, two-phase ' +
       'commit, client telemetry, and records from before Kafka 0.11.',
     reason: '[Kafka APIs](../reference/kafka-apis.md) lists what is served.',
     lines: [
-      /ApiVersions .* apiKeys\[(3[89]|4[01]|57|64|7[6-9]|8[013-9]|9[0-2])\]: Kafka present, StreamBus none/,
-      /ApiVersions .* (supportedFeatures\[|finalizedFeatures(\[(?!transaction)|Epoch))/,
+      /ApiVersions .* apiKeys\[(3[89]|4[01]|57|64|8[013-9])\]: Kafka present, StreamBus none/,
+      /ApiVersions .* (supportedFeatures\[|finalizedFeatures(\[(?!transaction|share)|Epoch))/,
       /clusterAuthorizedOperations: Kafka 8096, StreamBus 3488/,
     ],
   },
@@ -41,7 +41,7 @@ export const differences: readonly Difference[] = [
       'hidden topics.',
     reason: "A member that can't read would block its partitions, and brokers don't use this listener.",
     verdicts: [
-      /^ConsumerGroupHeartbeat .*: Kafka allowed, StreamBus refused 29;/,
+      /^(Consumer|Share)GroupHeartbeat .*: Kafka allowed, StreamBus refused 29;/,
       /^OffsetForLeaderEpoch .*: Kafka allowed, StreamBus refused 29;.* allow \S+ (all|clusterAction) on cluster/,
     ],
   },
@@ -85,12 +85,13 @@ export const differences: readonly Difference[] = [
   {
     subject: 'Leader epochs',
     behaviour:
-      'An unknown epoch is no error, and ListOffsets names none. After a power cut with `flush: os`, a consumer ' +
+      'An unknown epoch is no error, and ListOffsets and the offsets of share groups name none. ' +
+      'After a power cut with `flush: os`, a consumer ' +
       'notices the loss only if its position is beyond the end.',
     reason: 'A new leader keeps all that a consumer has read, and an epoch from another cluster must not rewind it.',
     lines: [
       /\(future leader epoch\) .*errorCode: Kafka 75, StreamBus NONE/,
-      /ListOffsets .*\.leaderEpoch: Kafka 0, StreamBus -1/,
+      /(List|DescribeShareGroup)Offsets .*\.leaderEpoch: Kafka 0, StreamBus -1/,
       /OffsetForLeaderEpoch \((future|none)\) .*: Kafka -1,/,
     ],
   },
@@ -115,7 +116,7 @@ export const differences: readonly Difference[] = [
     reason: 'Strimzi must not revert them, and MirrorMaker 2 must not copy them.',
   },
   {
-    subject: 'Settings of brokers and groups',
+    subject: 'Settings of brokers and consumer groups',
     behaviour:
       "Kafka's tools read the common ones, and change only three of them, for the whole cluster. " +
       'There are no throttles, synonyms or loggers.',
@@ -162,6 +163,47 @@ export const differences: readonly Difference[] = [
     reason: 'Otherwise a consumer could lose its place.',
   },
   {
+    subject: 'Where a share group starts',
+    behaviour:
+      'The start is fixed when the first member joins, not at its first fetch. Partitions that are added later start ' +
+      'at their first record, also with `latest`. A start beyond the end moves back to the end. The start offset ' +
+      "that tools show is current, where Kafka's can be behind.",
+    reason: 'No job that is written after the join is skipped.',
+    lines: [
+      /DescribeShareGroupOffsets \(before the first fetch\) .*\.(startOffset|lag): Kafka -1,/,
+      /DescribeShareGroupOffsets \((some are done|beyond the limit|after the first fetch|unknown partition)\) .*startOffset: Kafka \d/,
+    ],
+  },
+  {
+    subject: 'Share fetches',
+    behaviour:
+      'Every member is assigned all partitions, and only a subscription adds a topic to a group. `fetch.min.bytes` ' +
+      'has no effect. A batch of which a member gets less than half is cut down, and sent uncompressed. ' +
+      'Acknowledging a record that was never delivered gets `INVALID_RECORD_STATE`.',
+    reason: 'Any worker can take any job, and receives little else.',
+    lines: [
+      /ShareFetch \((the released record|the rest of the batch)\) .*records\[\d\]\.(recordCount|content): /,
+      /ShareAcknowledge \((never|partly) delivered\) .*Kafka INVALID_REQUEST, StreamBus INVALID_RECORD_STATE/,
+    ],
+  },
+  {
+    subject: 'Locks and delivery counts',
+    behaviour:
+      "Both survive a change of a partition's leader, so records that a member can no longer acknowledge wait for " +
+      'their locks to expire. The limit of locks counts locked records, not the distance from the start offset. ' +
+      'A record is delivered alone after two of its members were lost, not after half of its deliveries. With a ' +
+      'dead-letter topic, a last delivery that was lost among others is repeated alone, beyond the limit.',
+    reason: 'Counts are exact, one slow job holds up no others, and only the culprit becomes a dead letter.',
+  },
+  {
+    subject: 'Settings of share groups',
+    behaviour:
+      'Their bounds are wider, and there are [more of them](#share-groups). Deleting a group deletes its settings. ' +
+      "A broker has no `group.share.*` settings. A group's name has up to 249 characters.",
+    reason: "They are the settings of StreamBus's queues.",
+    lines: [/IncrementalAlterConfigs \(share\.[\w.]+=(60001|11)\) .*Kafka INVALID_CONFIG, StreamBus NONE/],
+  },
+  {
     subject: 'Transactions',
     behaviour:
       'They need topics with the default `flush: commit`, and may last an hour instead of 15 minutes. EndTxn waits ' +
@@ -182,6 +224,7 @@ export const differences: readonly Difference[] = [
       /EndTxn \(nothing to (commit|abort)\) .*Kafka INVALID_TXN_STATE, StreamBus NONE/,
       /\((base offset 5|id without epoch|no member id|without security)\) .*errorCode: Kafka \w+, StreamBus NONE/,
       /^consumerGroups: OffsetFetch \((future epoch|unknown member)\) .*errorCode: Kafka \w+, StreamBus NONE/,
+      /^shareNames: SyncGroup .*Kafka INCONSISTENT_GROUP_PROTOCOL, StreamBus UNKNOWN_MEMBER_ID/,
       /ConsumerGroupHeartbeat \(unknown group\) .*Kafka GROUP_ID_NOT_FOUND, StreamBus UNKNOWN_MEMBER_ID/,
     ],
   },
@@ -193,7 +236,7 @@ export const differences: readonly Difference[] = [
     reason: 'Clients act on the code, and only compare epochs.',
     lines: [
       / beside an error: /,
-      /^consumerGroups: .*(member|group|assignment)Epoch: Kafka \d+, StreamBus \d+$/,
+      /^(consumerGroups|share\w+): .*(member|group|assignment)Epoch: Kafka \d+, StreamBus \d+$/,
       /Transactions: .* \((successor|own epoch|after the fencing)\) .*producerEpoch: Kafka \d+, StreamBus \d+$/,
       /coordinatorEpoch: Kafka 0, StreamBus \d+$/,
       /JoinGroup \(successor\) v[5-8] leader: Kafka <id of first>, StreamBus ""/,

@@ -15,7 +15,7 @@ import type { Player } from './player.js'
 /** Such as `topics[orders].partitions[0].errorCode`. An object or a list has an entry of its own, too. */
 export type Fields = Record<string, string>
 
-const wording = /^(errorMessage|batchIndexErrorMessage|documentation)$/
+const wording = /^(errorMessage|acknowledgeErrorMessage|batchIndexErrorMessage|documentation)$/
 const ids = /^(producerId|memberId|leader)$/
 const localIds = /^(topicId|clusterId|replicaDirectoryId)$/
 const noIds: readonly unknown[] = [zeroUuid, -1, '', null]

@@ -5,9 +5,8 @@
 import { crc32cOf } from '#core/storage/log/crc32c.js'
 import type { KafkaMessage } from '#workers/kafka/api.js'
 import * as kafka from '#core/wire/kafka/messages.generated.js'
-import { apiTable } from '#workers/kafka/api-table.js'
 import { until } from '../../support/cluster-fixture.js'
-import { type ApiName, KafkaClient, type RequestOf, type ResponseOf } from '../../support/kafka-client.js'
+import { type ApiName, KafkaClient, messageOf, type RequestOf, type ResponseOf } from '../../support/kafka-client.js'
 import { Random } from '../../../bench/support/random.js'
 import { type Fields, Normaliser } from './normaliser.js'
 
@@ -61,11 +60,12 @@ export class Player {
     title: string,
     fields: Partial<RequestOf<Name>>,
     versions: Versions = [0],
+    ownClient?: KafkaClient,
   ): Promise<ResponseOf<Name>> {
     const step = `${name} (${title})`
     if (step in this.transcript) throw new Error(`${step} is played twice`)
     const version = this.versionOf(messageOf(name), title, versions)
-    const answer = await this.send(name, fields, version)
+    const answer = await this.send(name, fields, version, ownClient)
     this.transcript[step] = { version, fields: this.normaliser.fieldsOf(answer ?? { connection: 'closed' }, title) }
     return answer ?? (codecs[`default${name as ApiName}Response`]() as ResponseOf<Name>)
   }
@@ -75,8 +75,9 @@ export class Player {
     name: Name,
     fields: Partial<RequestOf<Name>>,
     version = messageOf(name).high,
+    ownClient?: KafkaClient,
   ): Promise<ResponseOf<Name> | undefined> {
-    const client = this.idle.pop() ?? (await this.connect())
+    const client = ownClient ?? this.idle.pop() ?? (await this.connect())
     let answer: ResponseOf<Name> | undefined
     const isAnswered = async (): Promise<boolean> => {
       answer = await client.ask(name, fields, version).catch((error: unknown) => {
@@ -88,7 +89,7 @@ export class Player {
     await until(`${name} of ${this.prefix} has a final answer`, isAnswered)
     if (answer === undefined) return undefined
     if (this.broker.appliesLater && changesMetadata.test(name)) await this.passBarriers(client)
-    this.idle.push(client)
+    if (ownClient === undefined) this.idle.push(client)
     return answer
   }
 
@@ -126,10 +127,6 @@ export class Player {
       })
     }
   }
-}
-
-function messageOf(name: ApiName): KafkaMessage<unknown, unknown> {
-  return apiTable.find(({ message }) => message.name === name)!.message
 }
 
 function randomOf(text: string): Random {

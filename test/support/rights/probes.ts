@@ -199,6 +199,7 @@ const marker = {
   coordinatorEpoch: 0,
   transactionVersion: 0,
 }
+const shared = [{ topicName: name, partitions: [{ partitionIndex: 0, startOffset: 0 }] }]
 const kafkaCalls: readonly Row[] = [
   ['', 'ApiVersions DescribeCluster ListGroups ListTransactions DescribeTopicPartitions', { topics: [] }],
   ['', 'Metadata', { topics: null }],
@@ -223,6 +224,18 @@ const kafkaCalls: readonly Row[] = [
   ['read group + read topic', 'OffsetCommit', { version: 9 }],
   ['delete group + read topic', 'OffsetDelete'],
   ['delete group', 'DeleteGroups', { groupsNames: [gone] }],
+  ['alterConfigs group', 'AlterConfigs IncrementalAlterConfigs', resource(32, gone)],
+  ['describe group', 'ShareGroupDescribe DescribeShareGroupOffsets', { groups: [{ groupId: name, topics: null }] }],
+  [
+    'describe group + describe topic',
+    'DescribeShareGroupOffsets',
+    { groups: [{ groupId: name, topics: [{ topicName: name, partitions: [0] }] }] },
+  ],
+  ['read group', 'ShareFetch ShareAcknowledge', { shareSessionEpoch: -1, topics: [] }],
+  ['read group + read topic', 'ShareFetch', { groupId: gone, byId: true }],
+  ['read group + read topic', 'ShareGroupHeartbeat', { memberEpoch: 1, subscribedTopicNames: [name] }],
+  ['read group + read topic', 'AlterShareGroupOffsets', { groupId: 'shop.z', topics: shared }],
+  ['delete group + read topic', 'DeleteShareGroupOffsets', { groupId: 'shop.q', topics: shared }],
   ['describe transaction', 'FindCoordinator DescribeTransactions', { keyType: 1, transactionalIds: [name] }],
   ['write transaction', 'InitProducerId EndTxn'],
   [
@@ -349,7 +362,8 @@ function sendGrpc({ grpc }: Lines, method: string, fields: object) {
   return grpc.all(method, fields).catch((error: Error) => `${error.name} ${error.message}`)
 }
 
-function sendKafka({ kafka }: Lines, api: string, { version, ...fields }: Record<string, any>) {
+function sendKafka({ kafka, topicId }: Lines, api: string, { version, byId, ...fields }: Record<string, any>) {
+  if (byId) fields['topics'] = [{ topicId, partitions: [{ partitionIndex: 0, acknowledgementBatches: [] }] }]
   const ofGroup = { groupId: name, groupIds: [name], coordinatorKeys: [name], memberId: 'none' }
   return kafka.ask(
     api as KafkaName,

@@ -81,7 +81,7 @@ export function brokerSettings(thread: KafkaThread): DescribedSetting[] {
   return [...own, ...defaults.map((setting) => ({ ...setting, name: topicDefaultNames[setting.name]! }))]
 }
 
-/** All groups have the same settings, whether they exist or not. */
+/** All consumer groups have the same settings, whether they exist or not. */
 export function groupSettings({ broker, caller }: ListenerCall, groupId: string): DescribedSetting[] {
   broker.services.admission.rights.enforce(caller, groupConfigsRow, groupId)
   const value = String(fixedLimits.consumerSessionMs)

@@ -13,6 +13,7 @@ import { checkTopicName } from '#core/cluster/metadata/topic-name.js'
 import type { ConfigEntry } from '#core/wire/protocol/codecs.generated.js'
 import { listenerApi, type ListenerCall } from '../api.js'
 import { failureOf, success, outcomeOf } from '../kafka-errors.js'
+import { alterGroupSettings, queueSettings } from '../share/group-settings.js'
 import { brokerSettings, checkBrokerEdits, groupSettings } from './broker-settings.js'
 import { alterClusterSettings, clusterSettings, type SettingEdit } from './cluster-settings.js'
 import { distinct, mapWithYields } from './lookup.js'
@@ -27,7 +28,7 @@ interface Resource {
 }
 
 const ResourceType = { topic: 2, broker: 4, group: 32 } as const
-const Source = { topic: 1, allBrokers: 3, brokerFile: 4, default: 5 } as const
+const Source = { topic: 1, allBrokers: 3, brokerFile: 4, default: 5, group: 8 } as const
 const Edit = { set: 0, delete: 1, append: 2, subtract: 3 } as const
 const typeNumbers: Readonly<Record<string, number>> = { boolean: 1, string: 2, int: 3, long: 5, double: 6, list: 7 }
 /** Roughly the memory of one described setting. */
@@ -63,7 +64,7 @@ function topicOf(
 ): TopicImage {
   if (resourceType !== ResourceType.topic) {
     const how = 'For a broker, use its configuration file or `streambus broker config set`'
-    throw new StreamBusError('INVALID_REQUEST', `Kafka's tools can configure only topics here. ${how}`)
+    throw new StreamBusError('INVALID_REQUEST', `Kafka's tools can configure only topics and groups here. ${how}`)
   }
   checkTopicName(resourceName)
   broker.services.admission.rights.enforce(caller, row, resourceName)
@@ -72,10 +73,15 @@ function topicOf(
   return topic
 }
 
-function configOf(call: ListenerCall, resource: Resource): Described[] {
-  if (resource.resourceType === ResourceType.group) {
-    return groupSettings(call, resource.resourceName).map((one) => described(one, Source.brokerFile))
-  }
+async function configOfGroup(call: ListenerCall, group: string): Promise<Described[]> {
+  const fixed = groupSettings(call, group).map((one) => described(one, Source.brokerFile))
+  const ofQueue = await queueSettings(call, group)
+  call.caller.hold(ofQueue.length * settingBytes)
+  return [...fixed, ...ofQueue.map((one) => described(one, Source.group))]
+}
+
+function configOf(call: ListenerCall, resource: Resource): Described[] | Promise<Described[]> {
+  if (resource.resourceType === ResourceType.group) return configOfGroup(call, resource.resourceName)
   if (resource.resourceType !== ResourceType.broker)
     return describedConfig(call, topicOf(call, resource, topicConfigsRow).configs)
   const { broker, caller } = call
@@ -95,13 +101,13 @@ function configOf(call: ListenerCall, resource: Resource): Described[] {
 }
 
 export const describeConfigs = listenerApi(kafka.describeConfigsMessage, {
-  note: "All of Kafka's topic settings, and the broker settings that tools look for.",
+  note: "All of Kafka's settings of topics and share groups, and the broker settings that tools look for.",
   async handle({ resources, includeDocumentation, includeSynonyms }, call) {
     const asked = distinct(resources, ({ resourceType, resourceName }) => `${resourceType} ${resourceName}`)
-    const results = await mapWithYields(call, asked, (resource) => {
+    const results = await mapWithYields(call, asked, async (resource) => {
       try {
         const keys = new Set(resource.configurationKeys)
-        const configs = configOf(call, resource).filter(({ name }) => keys.size === 0 || keys.has(name))
+        const configs = (await configOf(call, resource)).filter(({ name }) => keys.size === 0 || keys.has(name))
         for (const one of configs) {
           if (!includeDocumentation) one.documentation = null
           if (includeSynonyms) one.synonyms = [{ name: one.name, value: one.value, source: one.configSource }]
@@ -128,6 +134,7 @@ async function alter<Asked extends Resource & { configs: SettingEdit[] }>(
       if (asked.resourceName !== '') return checkBrokerEdits(call, asked.configs)
       return alterClusterSettings(call, asked.configs, { api, validateOnly })
     }
+    if (asked.resourceType === ResourceType.group) return alterGroupSettings(call, asked, { api, validateOnly })
     const topic = topicOf(call, asked, rowOf('AlterTopicConfig'))
     if (distinct(asked.configs, ({ name }) => name).length < asked.configs.length) {
       throw new StreamBusError('INVALID_REQUEST', `the request names a setting of ${topic.name} twice; name each once`)
@@ -142,7 +149,7 @@ async function alter<Asked extends Resource & { configs: SettingEdit[] }>(
 }
 
 export const alterConfigs = listenerApi(kafka.alterConfigsMessage, {
-  note: "Topics, and the default for all brokers. Resets Kafka's settings that it omits, and keeps StreamBus's own.",
+  note: "Topics, share groups, and the default for all brokers. Resets Kafka's settings that it omits, and keeps StreamBus's own.",
   handle: (request, call) =>
     alter(call, 'AlterConfigs', request, ({ configs }, topic) => {
       const replaced = Object.keys(topic.configs).filter((name) => Object.hasOwn(kafkaTopicSettings, name))
@@ -155,7 +162,7 @@ export const alterConfigs = listenerApi(kafka.alterConfigsMessage, {
 })
 
 export const incrementalAlterConfigs = listenerApi(kafka.incrementalAlterConfigsMessage, {
-  note: 'Topics, and three settings as the default for all brokers.',
+  note: 'Topics, share groups, and three settings as the default for all brokers.',
   handle: (request, call) =>
     alter(call, 'IncrementalAlterConfigs', request, ({ configs }, topic) => {
       const settings = describeKafkaSettings(topic.configs)

@@ -9,7 +9,8 @@ import * as kafka from '#core/wire/kafka/messages.generated.js'
 import type { TopicImage } from '#core/cluster/metadata/metadata-image.js'
 import { measureDisk } from '../../shared/measure-disk.js'
 import { listenerApi, type ListenerCall } from '../api.js'
-import { kafkaOnly } from '../kafka-errors.js'
+import { failureOf, kafkaOnly } from '../kafka-errors.js'
+import { configuredGroups } from '../share/group-settings.js'
 import { clusterRefusal, mapPartitions, unknownTopic } from './lookup.js'
 import { visibleTopics } from './metadata.js'
 import { replicasOf } from './replicas.js'
@@ -93,17 +94,23 @@ function codeOfCopy({ broker }: ListenerCall, name: string, index: number): numb
 const ResourceType = { topic: 2, broker: 4, brokerLogger: 8, clientMetrics: 16, group: 32 } as const
 
 export const listConfigResources = listenerApi(kafka.listConfigResourcesMessage, {
-  note: 'Topics and brokers. Groups, loggers and client metrics have no settings of their own.',
-  handle({ resourceTypes }, call) {
+  note: 'Topics, brokers, and groups with settings of their own. Loggers and client metrics have none.',
+  async handle({ resourceTypes }, call) {
     const known: number[] = Object.values(ResourceType)
     const types = call.version === 0 ? [ResourceType.clientMetrics] : resourceTypes.length > 0 ? resourceTypes : known
     const unsupported = types.every((type) => known.includes(type)) ? 0 : errorTable.UNSUPPORTED_VERSION.code
     const errorCode = clusterRefusal(call, rowOf('DescribeBrokerConfig'))?.errorCode ?? unsupported
     const brokers = call.broker.cluster.nodesFor(call.caller)
-    const configResources = [
+    const configResources: kafka.ListConfigResourcesResponseConfigResource[] = [
       ...brokers.map(({ nodeId }) => ({ resourceType: ResourceType.broker, resourceName: String(nodeId) })),
       ...visibleTopics(call).map(({ name }) => ({ resourceType: ResourceType.topic, resourceName: name })),
     ].filter(({ resourceType }) => errorCode === 0 && types.includes(resourceType))
-    return { throttleTimeMs: 0, errorCode, configResources }
+    try {
+      const groups = errorCode === 0 && types.includes(ResourceType.group) ? await configuredGroups(call) : []
+      for (const resourceName of groups) configResources.push({ resourceType: ResourceType.group, resourceName })
+      return { throttleTimeMs: 0, errorCode, configResources }
+    } catch (error) {
+      return { throttleTimeMs: 0, ...failureOf(error, 'admin'), configResources: [] }
+    }
   },
 })

@@ -119,10 +119,12 @@ export function offsetsOf(slice: readonly Change<messages.OffsetCommitRequestPar
 }
 
 /** Kafka's codes for a commit that is refused as a whole. */
-function refusalOfCommit(error: unknown, version: number): number {
+function refusalOfCommit(error: unknown, version: number, generation: number): number {
   const { errorCode } = failureOf(error, 'group')
   if (errorCode === errorTable.FENCED_MEMBER_EPOCH.code) return errorTable.STALE_MEMBER_EPOCH.code
-  if (errorCode === errorTable.GROUP_ID_NOT_FOUND.code && version < 9) return errorTable.ILLEGAL_GENERATION.code
+  // Without a generation, only a share group's name is not found.
+  const isOldMember = version < 9 && generation >= 0
+  if (errorCode === errorTable.GROUP_ID_NOT_FOUND.code && isOldMember) return errorTable.ILLEGAL_GENERATION.code
   return commitCodeOf(errorCode)
 }
 
@@ -146,7 +148,7 @@ export const offsetCommit: KafkaApi<messages.OffsetCommitRequest, messages.Offse
           : coordinator.ask('commit', asked))
         markProblems(slice, problems, commitCodeOf)
       } catch (error) {
-        const errorCode = refusalOfCommit(error, call.version)
+        const errorCode = refusalOfCommit(error, call.version, memberEpoch)
         refuseAll(topics, errorCode)
         // A shard with a small journal may have space for half of the slice.
         if (errorCode === invalidCommitOffsetSize && slice.length > 1) {

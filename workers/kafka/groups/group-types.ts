@@ -6,7 +6,13 @@ import { consumerProtocolType } from '#core/wire/kafka/consumer-protocol.js'
 
 const classicPrefix = 'classic '
 
-export function typesOf(kind: string): { readonly groupType: 'classic' | 'consumer'; readonly protocolType: string } {
+interface GroupTypes {
+  readonly groupType: 'classic' | 'consumer' | 'share'
+  readonly protocolType: string
+}
+
+export function typesOf(kind: string): GroupTypes {
+  if (kind === 'share') return { groupType: 'share', protocolType: 'share' }
   if (kind.startsWith(classicPrefix)) return { groupType: 'classic', protocolType: kind.slice(classicPrefix.length) }
   if (kind === 'offsets') return { groupType: 'classic', protocolType: '' }
   return { groupType: 'consumer', protocolType: consumerProtocolType }

@@ -72,7 +72,10 @@ export const joinGroup: KafkaApi<messages.JoinGroupRequest, messages.JoinGroupRe
         await coordinator.ask('removeMember', { ...name, mayRemoveOthers: false }).catch(() => undefined)
       }
       const refused = { ...messages.defaultJoinGroupResponse(), protocolName: call.version < 7 ? '' : null }
-      return { ...refused, errorCode: memberCodeOf(error), memberId: request.memberId }
+      const code = memberCodeOf(error)
+      // A join creates its group, unless a share group has the name.
+      const errorCode = code === errorTable.GROUP_ID_NOT_FOUND.code ? errorTable.INCONSISTENT_GROUP_PROTOCOL.code : code
+      return { ...refused, errorCode, memberId: request.memberId }
     }
   },
 }
