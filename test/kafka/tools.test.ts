@@ -102,13 +102,13 @@ describe("Kafka's own tools", () => {
   const shareGroups = (options: string) => tool('consumer.group.ShareGroupCommand', options)
   const shareConsumer = (options: string) => tool('consumer.ConsoleShareConsumer', '--topic jobs --group crew', options)
   const startAndLag = async () =>
-    /^crew +jobs +0 +\S+ +(\S+) +(\S+)/m.exec(await shareGroups('--describe --group crew'))?.slice(1)
+    /^crew +jobs +0 +(\S+) +(\S+)/m.exec(await shareGroups('--describe --group crew'))?.slice(1)
 
   it('change the settings of a share group before it exists', async () => {
     const configs = (options: string) => tool('kafka.admin.ConfigCommand', '--entity-type groups', options)
-    await configs('--entity-name crew --alter --add-config share.auto.offset.reset=earliest')
+    await configs('--entity-name crew --alter --add-config share.auto.offset.reset=earliest,queue.order=key')
     expect(await configs('--entity-name crew --describe')).to.include('share.auto.offset.reset=earliest')
-    expect(await configs('--describe')).to.match(/group crew are:\s+share.auto.offset.reset=earliest/)
+    expect(await configs('--describe')).to.match(/group crew are:\s+queue.order=key/)
     expect(await configs('--entity-name crew --describe --all')).to.include('share.delivery.count.limit=5')
   })
 

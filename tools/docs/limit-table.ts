@@ -389,6 +389,18 @@ export const limitTable: Readonly<Record<string, readonly LimitRow[]>> = {
       test: 'slow/kafka/fetch-sessions.test.ts > get none while the sessions hold too many partitions',
     },
     {
+      what: 'Share sessions, and their partitions together',
+      limit: `${count(fixedLimits.kafkaShareSessions)} and ${count(fixedLimits.kafkaSharePartitions)}; half for one principal`,
+      effect: 'The next share consumer gets `SHARE_SESSION_LIMIT_REACHED`, and tries again.',
+      test: 'slow/kafka/share-sessions.test.ts > give one principal half of the sessions',
+    },
+    {
+      what: "Ranges with one outcome in a request's acknowledgements of a partition",
+      limit: count(fixedLimits.kafkaShareRanges),
+      effect: 'They get `INVALID_REQUEST`, and the records stay locked.',
+      test: 'slow/kafka/share-sessions.test.ts > take the most ranges',
+    },
+    {
       what: 'Batches that wait for a shard',
       setting: 'maxInFlightBytes',
       effect: 'The broker stops reading from producers until there is room.',

@@ -68,7 +68,11 @@ export class ShareMember {
     return this.follow(request, await this.player.ask('ShareFetch', title, request, fields.versions, this.client))
   }
 
-  async acknowledge(title: string, acks: Acknowledged[], fields: Partial<kafka.ShareAcknowledgeRequest> & Options = {}) {
+  async acknowledge(
+    title: string,
+    acks: Acknowledged[],
+    fields: Partial<kafka.ShareAcknowledgeRequest> & Options = {},
+  ) {
     const request = this.requestOf({ ...fields, acks })
     this.client ??= await this.player.connect()
     return this.follow(request, await this.player.ask('ShareAcknowledge', title, request, fields.versions, this.client))

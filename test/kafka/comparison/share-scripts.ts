@@ -46,7 +46,11 @@ export async function shareMembers(player: Player): Promise<void> {
   await first.beat('no subscription')
   await first.beat('empty subscription', { subscribedTopicNames: [] })
   await first.beat('epoch -2', { memberEpoch: -2 })
-  await first.beat('unknown topic', { ...joining, groupId: `${groupId}-2`, subscribedTopicNames: [`${topic.name}-not`] })
+  await first.beat('unknown topic', {
+    ...joining,
+    groupId: `${groupId}-2`,
+    subscribedTopicNames: [`${topic.name}-not`],
+  })
   await first.join(2)
   await first.beat('unchanged')
   await first.beat('same subscription', { subscribedTopicNames: [topic.name] })
@@ -302,7 +306,10 @@ export async function shareOffsets(player: Player): Promise<void> {
 
 export async function shareStarts(player: Player): Promise<void> {
   const { topic, groupId, first } = await queueOf(player, [2])
-  await player.send('CreatePartitions', { topics: [{ name: topic.name, count: 2, assignments: null }], timeoutMs: 30_000 })
+  await player.send('CreatePartitions', {
+    topics: [{ name: topic.name, count: 2, assignments: null }],
+    timeoutMs: 30_000,
+  })
   await topic.produce('added partition', { count: 2 }, { at: { index: 1 } })
   await first.join(2)
   await first.take('added partition', { partitionIndex: 1 })

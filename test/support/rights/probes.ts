@@ -225,7 +225,8 @@ const kafkaCalls: readonly Row[] = [
   ['delete group + read topic', 'OffsetDelete'],
   ['delete group', 'DeleteGroups', { groupsNames: [gone] }],
   ['alterConfigs group', 'AlterConfigs IncrementalAlterConfigs', resource(32, gone)],
-  ['describe group', 'ShareGroupDescribe DescribeShareGroupOffsets', { groups: [{ groupId: name, topics: null }] }],
+  ['describe group', 'ShareGroupDescribe', { groupIds: ['shop.shared'] }],
+  ['describe group', 'DescribeShareGroupOffsets', { groups: [{ groupId: 'shop.shared', topics: null }] }],
   [
     'describe group + describe topic',
     'DescribeShareGroupOffsets',
@@ -235,7 +236,7 @@ const kafkaCalls: readonly Row[] = [
   ['read group + read topic', 'ShareFetch', { groupId: gone, byId: true }],
   ['read group + read topic', 'ShareGroupHeartbeat', { memberEpoch: 1, subscribedTopicNames: [name] }],
   ['read group + read topic', 'AlterShareGroupOffsets', { groupId: 'shop.z', topics: shared }],
-  ['delete group + read topic', 'DeleteShareGroupOffsets', { groupId: 'shop.q', topics: shared }],
+  ['delete group + read topic', 'DeleteShareGroupOffsets', { groupId: 'shop.idle', topics: shared }],
   ['describe transaction', 'FindCoordinator DescribeTransactions', { keyType: 1, transactionalIds: [name] }],
   ['write transaction', 'InitProducerId EndTxn'],
   [

@@ -66,6 +66,9 @@ export class Stage {
     const member = { memberId: 'm', rebalanceTimeoutMs: 60_000, subscribedTopicNames: names, topicPartitions: [] }
     const other = await this.linesOf(await this.user('other', [], { roles: ['admin'] }))
     await other.kafka.ask('ConsumerGroupHeartbeat', { groupId: 'shop.a', ...member })
+    await other.kafka.ask('ShareGroupHeartbeat', { groupId: 'shop.shared', ...member })
+    const starts = [{ topicName: 'shop.a', partitions: [{ partitionIndex: 0, startOffset: 0 }] }]
+    await kafka.ask('AlterShareGroupOffsets', { groupId: 'shop.idle', topics: starts })
     const { topicId } = await http.ok('GET /v1/topics/shop.a')
     this.ids = { topicId, partitionId: (await http.ok('GET /v1/topics/shop.a/partitions')).items[0].partitionId }
   }

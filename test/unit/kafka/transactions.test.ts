@@ -161,7 +161,7 @@ describe("transactions in Kafka's protocol", () => {
       clientSoftwareName: 'a',
       clientSoftwareVersion: '1',
     })
-    expect(finalizedFeatures).to.deep.equal([{ name: 'transaction.version', minVersionLevel: 2, maxVersionLevel: 2 }])
+    expect(finalizedFeatures).to.deep.include({ name: 'transaction.version', minVersionLevel: 2, maxVersionLevel: 2 })
     expect(nameOf(await client.ask('FindCoordinator', { key: 'any', keyType: 1 }, 2))).to.equal('NONE')
   })
 

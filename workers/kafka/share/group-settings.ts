@@ -48,7 +48,10 @@ export async function alterGroupSettings(
   if (distinct(configs, ({ name }) => name).length < configs.length) {
     throw new StreamBusError('INVALID_REQUEST', 'the request names a setting of the group twice; name each once')
   }
-  const entries: QueueEntries = Object.fromEntries([...(api === 'AlterConfigs' ? resets : []), ...configs.flatMap(entryOf)])
+  const entries: QueueEntries = Object.fromEntries([
+    ...(api === 'AlterConfigs' ? resets : []),
+    ...configs.flatMap(entryOf),
+  ])
   // Storing nothing must not make older releases refuse the cluster's data.
   const isVoid = queues.link.topic === undefined && Object.values(entries).every((value) => value === '')
   await patiently(broker, () => queues.admin.configure(caller, group, entries, validateOnly || isVoid))

@@ -76,7 +76,8 @@ export class ShareExchange {
       for (const { partitionIndex: partition, acknowledgementBatches } of partitions) {
         const answer = this.answerFor(topicId, partition)
         const ranges = rangesOf(acknowledgementBatches, isRenewAck)
-        if (typeof ranges === 'string') refuse(answer, { errorCode: errorTable.INVALID_REQUEST.code, errorMessage: ranges })
+        if (typeof ranges === 'string')
+          refuse(answer, { errorCode: errorTable.INVALID_REQUEST.code, errorMessage: ranges })
         else if (typeof topic === 'number') answer.acknowledgeErrorCode = topic
         else if (topic.partitions[partition] === undefined) answer.acknowledgeErrorCode = unknownTopic
         else if (ranges.length > 0) this.settlements.push({ topicId, partition, ranges })

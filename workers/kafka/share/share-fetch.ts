@@ -84,9 +84,18 @@ export const shareFetch = listenerApi(kafka.shareFetchMessage, {
     if (epoch === openingEpoch) {
       for (const [topicId, partitions] of session.topics) for (const one of partitions) exchange.answerFor(topicId, one)
     }
-    await run(call, session, epoch, () => (epoch === closingEpoch ? exchange.settle() : exchange.fetch(session, request)))
+    await run(call, session, epoch, () =>
+      epoch === closingEpoch ? exchange.settle() : exchange.fetch(session, request),
+    )
     const { lockMs: acquisitionLockTimeoutMs, responses } = exchange
-    return { throttleTimeMs: 0, errorCode: 0, errorMessage: null, acquisitionLockTimeoutMs, responses, nodeEndpoints: [] }
+    return {
+      throttleTimeMs: 0,
+      errorCode: 0,
+      errorMessage: null,
+      acquisitionLockTimeoutMs,
+      responses,
+      nodeEndpoints: [],
+    }
   },
 })
 
@@ -109,6 +118,13 @@ export const shareAcknowledge = listenerApi(kafka.shareAcknowledgeMessage, {
       })),
     }))
     const acquisitionLockTimeoutMs = exchange.lockMs
-    return { throttleTimeMs: 0, errorCode: 0, errorMessage: null, acquisitionLockTimeoutMs, responses, nodeEndpoints: [] }
+    return {
+      throttleTimeMs: 0,
+      errorCode: 0,
+      errorMessage: null,
+      acquisitionLockTimeoutMs,
+      responses,
+      nodeEndpoints: [],
+    }
   },
 })

@@ -61,7 +61,14 @@ export const shareGroupHeartbeat = listenerApi(kafka.shareGroupHeartbeatMessage,
       })
       const topicPartitions = assignment?.map(({ topicId, partitions }) => ({ topicId, partitions: [...partitions] }))
       const assigned = topicPartitions === undefined ? null : { topicPartitions }
-      return { throttleTimeMs: 0, ...success, memberId, memberEpoch, heartbeatIntervalMs: heartbeatMs, assignment: assigned }
+      return {
+        throttleTimeMs: 0,
+        ...success,
+        memberId,
+        memberEpoch,
+        heartbeatIntervalMs: heartbeatMs,
+        assignment: assigned,
+      }
     } catch (error) {
       return { ...kafka.defaultShareGroupHeartbeatResponse(), ...failureOf(error, 'group') }
     }

@@ -38,7 +38,13 @@ function offsetsOf(call: ListenerCall, known: readonly QueuePartition[], named: 
         const one = byTopic.get(topicName)?.get(partitionIndex)
         const startOffset = one?.startOffset ?? -1
         const lag = one && startOffset >= 0 ? one.waiting + one.delayed + one.running + one.retrying + one.dying : -1
-        return { partitionIndex, startOffset, leaderEpoch: -1, lag, ...(topic === forbidden.errorCode ? forbidden : success) }
+        return {
+          partitionIndex,
+          startOffset,
+          leaderEpoch: -1,
+          lag,
+          ...(topic === forbidden.errorCode ? forbidden : success),
+        }
       }),
     }
   })
