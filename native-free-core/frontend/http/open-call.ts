@@ -149,6 +149,7 @@ export class OpenCall extends HttpCaller implements Call, ExchangeListener {
   /** Returns a handler that first waits for the caller's quota. */
   underQuota(handle: Handler, maxWaitMs: number = quotaLimits.requestWaitMs): Handler {
     const { quota } = this
+    if (this.route?.isNeverHeld === true) return handle
     const tunnel = this.method === 'GET' || this.method === 'HEAD' ? undefined : this.exchange.tunnel
     const ahead = tunnel && WriteLine.find(tunnel, this.principal.name)
     const obstacle = quota?.obstacle ?? ahead?.obstacle

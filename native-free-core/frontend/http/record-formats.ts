@@ -15,6 +15,12 @@ export interface NewRecord {
   readonly headers: readonly HeaderBytes[]
 }
 
+/** `delay` and `at` are as the JSON has them. */
+export interface NewJob extends NewRecord {
+  readonly delay?: unknown
+  readonly at?: unknown
+}
+
 export interface RecordText {
   readonly partition: number
   readonly offset: number
@@ -36,6 +42,8 @@ export interface RecordTexts {
 }
 
 export interface TextOptions {
+  /** The default is the topic of the call's path. */
+  readonly topic?: string
   readonly partition: number
   /** Records before it are left out. */
   readonly offset: number
@@ -47,6 +55,8 @@ export interface RecordFormats {
   read(call: Call, batches: Uint8Array, options: TextOptions): RecordTexts
   /** Parses one record or an array of them into `records`, which may be views on `json`. Throws INVALID_REQUEST. */
   parse(json: Uint8Array, nowMs: number, records: NewRecord[]): Sliced<void>
+  /** Like `parse`. A job has `delay` and `at` instead of `timestamp`. */
+  parseJobs(json: Uint8Array, nowMs: number, jobs: NewJob[]): Sliced<void>
   /** Await it before long work, so that others can go first. `sizeBytes` is the size of that work's input. */
   turn(caller: Caller, sizeBytes?: number): Promise<void> | undefined
 }

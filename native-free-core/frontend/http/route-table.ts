@@ -8,6 +8,7 @@ import { accessRoutes } from './routes/access.js'
 import { clusterRoutes } from './routes/cluster.js'
 import { groupRoutes } from './routes/groups.js'
 import { keyRoutes } from './routes/keys.js'
+import { queueRoutes } from './routes/queues.js'
 import { recordRoutes } from './routes/records.js'
 import { streamRoutes } from './routes/streams.js'
 import { topicRoutes } from './routes/topics.js'
@@ -18,6 +19,7 @@ export const routeTable: readonly Route[] = [
   ...recordRoutes,
   ...streamRoutes,
   ...keyRoutes,
+  ...queueRoutes,
   ...topicRoutes,
   ...groupRoutes,
   ...registryRoutes,

@@ -68,6 +68,8 @@ export interface Route {
   readonly right: string | OwnRight
   /** Which quota of bytes counts its body or its answer. */
   readonly work?: 'produce' | 'consume' | undefined
+  /** No quota makes it wait, because it keeps a worker's locks. Its time still counts. */
+  readonly isNeverHeld?: boolean
   /** All fields are optional. A repeated, invalid or unlisted field gets 400. */
   readonly query?: Readonly<Record<string, Field>>
   /** For protocols that require it. */

@@ -7,18 +7,19 @@ import { jsonBytesOf } from '#core/frontend/requests/batch-size.js'
 import type { ThreadGate } from '#core/frontend/fair/thread-gate.js'
 import type { RecordFormats, RecordTexts } from '#core/frontend/http/record-formats.js'
 import { sliceBytes } from '#core/base/queues/sliced.js'
-import { parseRecords } from './json-produce.js'
+import { parseJobs, parseRecords } from './json-produce.js'
 import { JsonRecords } from './json-records.js'
 
 export function httpFormats(turns: ThreadGate, config: BrokerConfig): RecordFormats {
   return {
-    read(call, batches, { partition, offset, encoding }) {
-      const topic = call.services.context.cluster.image().topicByName(call.params['topic']!)
+    read(call, batches, { topic: name = call.params['topic']!, partition, offset, encoding }) {
+      const topic = call.services.context.cluster.image().topicByName(name)
       const limits = { maxBytes: jsonBytesOf(topic), maxUnpackedBytes: config.maxFrameBytes }
       const options = { offset, encoding, ...limits, turns, account: call.account }
       return textsOf(new JsonRecords(batches, 0, batches.length, options), partition)
     },
     parse: parseRecords,
+    parseJobs,
     // Calls that wake together would all find time left before any of them works, so large work gets its own step.
     turn: ({ account }, sizeBytes = 0) =>
       sizeBytes > sliceBytes ? turns.next(account, 'records') : turns.turn(account, 'records'),

@@ -9,7 +9,7 @@ import { maxRecordHeaders } from '#core/storage/log/record-batch.js'
 import { type HeaderBytes, noHeaders, RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'
 import { type Sliced, sliceBytes } from '#core/base/queues/sliced.js'
 import { exactInteger } from '#core/base/text/json-integer.js'
-import type { NewRecord } from '#core/frontend/http/record-formats.js'
+import type { NewJob, NewRecord } from '#core/frontend/http/record-formats.js'
 import { invalid, JsonBytes, recordFields, type RequestFrame, scannerFor } from './json-requests.js'
 import { closeBrace, closeBracket, type JsonScanner, openBrace, openBracket } from '#core/base/text/json-scanner.js'
 
@@ -22,6 +22,10 @@ const backslash = 92
 const letterN = 110
 
 const [keyAt, keyEncodingAt, valueAt, encodingAt, headersAt, timestampAt, headerEncodingsAt] = [0, 1, 2, 3, 4, 5, 6]
+/** A job has these fields besides those of a record, and no timestamp. */
+const allFields = [...recordFields, 'delay', 'at'] as const
+const jobFields = allFields.filter((name) => name !== 'timestamp')
+const [delayAt, dueAt] = [7, 8]
 const fieldByLength: number[] = []
 for (const [index, name] of recordFields.entries()) fieldByLength[name.length] = index
 
@@ -50,7 +54,18 @@ export function* readRecords(frame: RequestFrame, nowMs: number, maxBytes: numbe
 }
 
 /** Parses an HTTP body that holds one record or an array of them, into `records`. Throws INVALID_REQUEST. */
-export function* parseRecords(json: Uint8Array, nowMs: number, records: NewRecord[]): Sliced<void> {
+export function parseRecords(json: Uint8Array, nowMs: number, records: NewRecord[]): Sliced<void> {
+  const remedy = 'Send records such as {"key": "a", "value": 1}, or add ?raw=true to store the body as one value.'
+  return parseBody(json, remedy, (text) => new RecordsReader(text, nowMs, (record) => records.push(record)))
+}
+
+/** Like `parseRecords`, for the jobs of a queue. */
+export function parseJobs(json: Uint8Array, nowMs: number, jobs: NewJob[]): Sliced<void> {
+  const remedy = 'Send jobs such as {"key": "a", "value": 1, "delay": "5m"}.'
+  return parseBody(json, remedy, (text) => new RecordsReader(text, nowMs, (job) => jobs.push(job), jobFields))
+}
+
+function* parseBody(json: Uint8Array, formRemedy: string, readerOf: (text: JsonBytes) => RecordsReader): Sliced<void> {
   const text = new JsonBytes(json)
   if (!isUtf8(json)) {
     const remedy = 'Send UTF-8, or name the encoding in Content-Type, such as "; charset=windows-1252".'
@@ -62,11 +77,10 @@ export function* parseRecords(json: Uint8Array, nowMs: number, records: NewRecor
     throw invalid(`the JSON is broken at byte ${position}: ${text.shown(position, json.length) || 'it ends there'}`)
   }
   try {
-    yield* new RecordsReader(text, nowMs, (record) => records.push(record)).readBody()
+    yield* readerOf(text).readBody()
   } catch (error) {
     if (!StreamBusError.is(error)) throw error
-    const remedy = 'Send records such as {"key": "a", "value": 1}, or add ?raw=true to store the body as one value.'
-    throw new StreamBusError(error.name, error.message, { remedy })
+    throw new StreamBusError(error.name, error.message, { remedy: formRemedy })
   }
 }
 
@@ -74,17 +88,24 @@ export function* parseRecords(json: Uint8Array, nowMs: number, records: NewRecor
 class RecordsReader {
   private readonly frame: JsonBytes
   private readonly nowMs: number
-  private readonly take: (record: NewRecord) => void
+  private readonly take: (record: NewJob) => void
+  private readonly known: readonly string[]
   private readonly scanner: JsonScanner
-  /** The positions of the current record's fields, in the order of recordFields. -1 for a missing field. */
-  private readonly starts = new Int32Array(recordFields.length)
-  private readonly ends = new Int32Array(recordFields.length)
+  /** The positions of the current record's fields, in the order of allFields. -1 for a missing field. */
+  private readonly starts = new Int32Array(allFields.length)
+  private readonly ends = new Int32Array(allFields.length)
   /** The index of the current record in `records`, or -1 if its fields are at the top level of the request. */
   private index = -1
   private field = 0
   private firstTimestampMs: number | undefined
 
-  constructor(frame: JsonBytes, nowMs: number, take: (record: NewRecord) => void) {
+  constructor(
+    frame: JsonBytes,
+    nowMs: number,
+    take: (record: NewJob) => void,
+    known: readonly string[] = recordFields,
+  ) {
+    this.known = known
     this.frame = frame
     this.nowMs = nowMs
     this.take = take
@@ -153,7 +174,7 @@ class RecordsReader {
     const { scanner, starts } = this
     while (scanner.next(closeBrace)) {
       const field = this.fieldAt(scanner.nameStart, scanner.nameEnd)
-      if (starts[field]! >= 0) throw this.refusal(recordFields[field]!, 'occurs twice')
+      if (starts[field]! >= 0) throw this.refusal(allFields[field]!, 'occurs twice')
       starts[field] = scanner.position
       this.field = field
       if (scanner.skipSlice() === undefined) return false
@@ -170,16 +191,15 @@ class RecordsReader {
   private fieldAt(start: number, end: number): number {
     const { bytes } = this.frame
     const field = fieldByLength[end - start]
-    if (field !== undefined) {
-      const name = recordFields[field]!
+    if (field !== undefined && (field !== timestampAt || this.known === recordFields)) {
+      const name = allFields[field]!
       let length = 0
       while (length < name.length && bytes[start + length] === name.charCodeAt(length)) length++
       if (length === name.length) return field
     }
     const name = this.frame.stringAt(start - 1, end + 1)
-    const escaped = (recordFields as readonly string[]).indexOf(name)
-    if (escaped >= 0) return escaped
-    throw this.refusal(JSON.stringify(name.slice(0, 80)), `is unknown; expected ${recordFields.join(', ')}`)
+    if (this.known.includes(name)) return (allFields as readonly string[]).indexOf(name)
+    throw this.refusal(JSON.stringify(name.slice(0, 80)), `is unknown; expected ${this.known.join(', ')}`)
   }
 
   private append(): void {
@@ -191,7 +211,15 @@ class RecordsReader {
     if (!Number.isSafeInteger(timestampMs - this.firstTimestampMs)) {
       throw this.refusal('timestamp', 'is more than 2^53 - 1 ms from that of the first record')
     }
-    this.take({ key, value, timestampMs, headers })
+    if (this.known === recordFields) this.take({ key, value, timestampMs, headers })
+    else this.take({ key, value, timestampMs, headers, delay: this.scalar(delayAt), at: this.scalar(dueAt) })
+  }
+
+  private scalar(field: number): unknown {
+    if (this.isMissing(field) || this.isNull(field)) return undefined
+    const [start, end] = [this.starts[field]!, this.ends[field]!]
+    if (end - start > 100) throw this.wrong(field, 'a number or a short string')
+    return JSON.parse(this.frame.bytes.toString('utf8', start, end))
   }
 
   private key(): Uint8Array | null {
@@ -309,12 +337,12 @@ class RecordsReader {
     if (plain.indexOf(backslash) < 0) return plain
     const text = this.frame.stringAt(start, end)
     if (!/\p{Surrogate}/u.test(text)) return Buffer.from(text)
-    throw this.refusal(recordFields[field]!, 'holds half of a surrogate pair, which UTF-8 can not hold; send base64')
+    throw this.refusal(allFields[field]!, 'holds half of a surrogate pair, which UTF-8 can not hold; send base64')
   }
 
   private wrong(field: number, expected: string): StreamBusError {
     const found = this.frame.shown(this.starts[field]!, this.ends[field]!)
-    return this.refusal(recordFields[field]!, `is ${found}; expected ${expected}`)
+    return this.refusal(allFields[field]!, `is ${found}; expected ${expected}`)
   }
 
   private refusal(field: string, problem: string): StreamBusError {
@@ -324,7 +352,7 @@ class RecordsReader {
   private checkLevels(field: number, levels: number): void {
     if (levels <= fixedLimits.jsonValueLevels) return
     throw this.refusal(
-      recordFields[field]!,
+      allFields[field]!,
       `has more than ${fixedLimits.jsonValueLevels} arrays and objects in each other; send it with encoding text`,
     )
   }

@@ -55,13 +55,13 @@ export class RecordWriter {
     return builder.sizeWith(key, value, headers) <= this.maxBatchBytes
   }
 
-  /** Throws MESSAGE_TOO_LARGE, and drops what waited for the same partition. */
-  add({ key, value, timestampMs, headers }: NewRecord): void {
+  /** Returns the record's partition. Throws MESSAGE_TOO_LARGE, and drops what waited for the same partition. */
+  add({ key, value, timestampMs, headers }: NewRecord): number {
     if (timestampMs < 0) throw invalid(`timestamp is ${timestampMs}; expected milliseconds since 1970`)
     const partition = this.partitionOf(key)
     const builder = this.builders.get(partition) ?? new RecordBatchBuilder(0)
     this.builders.set(partition, builder)
-    if (builder.append(key, value, timestampMs, headers) <= this.maxBatchBytes) return
+    if (builder.append(key, value, timestampMs, headers) <= this.maxBatchBytes) return partition
     this.builders.delete(partition)
     const what = `the records for partition ${partition} take more than ${this.maxBatchBytes} bytes`
     throw new StreamBusError('MESSAGE_TOO_LARGE', what)

@@ -26,7 +26,7 @@ export const starts =
   '`earliest`, `latest`, a time ago (`-15m`), a time (`2026-11-23T10:00Z`), the last records (`-10`), an offset ' +
   '(`42`), an offset for each partition (`0:42,1:7`), or a resume token.'
 
-const recordFields = {
+export const recordFields = {
   key: textOrNull('Records with the same key go to the same partition.'),
   keyEncoding: text('How the key is written.', { enum: ['text', 'base64'], default: 'text' }),
   value: { description: 'Any JSON, or a string with the encodings `text` and `base64`. Null is a tombstone.' },
@@ -39,6 +39,11 @@ const recordFields = {
   },
   timestamp: integer('Milliseconds since 1970.'),
 } satisfies Record<string, Schema>
+
+export const producerHeaders = {
+  'Producer-Id': 'An id from `POST /v1/producers`. It makes the request safe to repeat.',
+  'Producer-Seq': `With \`Producer-Id\`: 0 to ${lastProducerSeq}, higher for each new request.`,
+}
 
 const newRecord = objectOf(recordFields, ['value'])
 export const storedRecord = objectOf(
@@ -137,10 +142,7 @@ export const recordRoutes: readonly Route[] = [
       raw: flag('Store the whole body as one value, even if its type is JSON.'),
       partition: integer('Write to this partition, whatever the keys are.', { minimum: 0, maximum: 9999 }),
     },
-    headers: {
-      'Producer-Id': 'An id from `POST /v1/producers`. It makes the request safe to repeat.',
-      'Producer-Seq': `With \`Producer-Id\`: 0 to ${lastProducerSeq}, higher for each new request.`,
-    },
+    headers: producerHeaders,
     body: {
       description:
         'A record or an array of records as JSON, a record per line as NDJSON, or a value of any other type.',
