@@ -18,6 +18,7 @@ import { adminMethods, describeCluster } from './methods/admin.js'
 import { consume } from './methods/consume.js'
 import { keyMethods } from './methods/keys.js'
 import { produce, send } from './methods/produce.js'
+import { queueMethods } from './methods/queues.js'
 import { standardMethods } from './methods/standard.js'
 import { streamMethods } from './methods/streams.js'
 import { subscribe } from './methods/subscribe.js'
@@ -32,6 +33,7 @@ const methods = [
   ...transactionMethods,
   ...keyMethods,
   ...streamMethods,
+  ...queueMethods,
   ...adminMethods,
 ]
 
@@ -45,6 +47,7 @@ const workByMethod: Readonly<Record<string, Route['work']>> = {
   GetKey: 'consume',
   ListKeys: 'consume',
   ReadStream: 'consume',
+  TakeJobs: 'consume',
 }
 
 export class GrpcApi extends HttpApi {
@@ -83,8 +86,17 @@ export class GrpcApi extends HttpApi {
 function routeOf({ path, isPublic, handle }: GrpcMethod): Route {
   const right: Route['right'] = isPublic ? 'public' : { text: '', check: (call) => (call as GrpcCall).checkRights() }
   const undocumented = { section: '', summary: '', answers: {}, errors: [] }
-  const work = workByMethod[path.slice(path.lastIndexOf('/') + 1)]
-  return { ...undocumented, work, name: path, method: 'POST', path, right, handle: (call) => handle(call as GrpcCall) }
+  const name = path.slice(path.lastIndexOf('/') + 1)
+  const quota = { work: workByMethod[name], isNeverHeld: name === 'RenewJobs' }
+  return {
+    ...undocumented,
+    ...quota,
+    name: path,
+    method: 'POST',
+    path,
+    right,
+    handle: (call) => handle(call as GrpcCall),
+  }
 }
 
 function countersOf(writer: MetricsWriter): CallMetrics & { ended(status: string | undefined): void } {

@@ -120,9 +120,13 @@ export class GrpcCall extends OpenCall {
   }
 
   send<Schema extends DescMessage>(schema: Schema, message: MessageInitShape<Schema>): void {
-    const body = toBinary(schema, create(schema, message))
-    const framed = Buffer.concat([Buffer.from(framing.keepAlive), body])
-    framed.writeUInt32BE(body.length, 1)
+    this.sendParts([toBinary(schema, create(schema, message))])
+  }
+
+  /** Sends one message. Protobuf merges its encoded parts. */
+  sendParts(parts: readonly Uint8Array[]): void {
+    const framed = Buffer.concat([Buffer.from(framing.keepAlive), ...parts])
+    framed.writeUInt32BE(framed.length - messageHeadBytes, 1)
     this.write(framed)
   }
 

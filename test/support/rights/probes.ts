@@ -112,6 +112,14 @@ const routes: readonly Row[] = [
   ['describe group', 'describeGroup listGroupOffsets'],
   [`read group + describe group + ${named('read')}`, 'setGroupOffsets', { body: { topic: name, to: 'earliest' } }],
   ['delete group', 'deleteGroup', { group: gone }],
+  ['list group', 'listQueues'],
+  ['describe topic', 'openQueue', { body: { settings: { none: 1 } } }],
+  ['write topic', 'addJobs', { body: [] }],
+  ['describe group', 'describeQueue'],
+  ['alterConfigs group', 'changeQueue', { body: { settings: {} } }],
+  ['read group + read topic', 'takeJobs settleJobs renewJobs resetQueue', { body: { none: 1 } }],
+  ['describe group + read topic', 'explainJob'],
+  ['delete group + describe group', 'deleteQueue'],
   [
     'list topic',
     'pingRegistry listSubjects summarizeSubjects listSchemas listSchemaTypes listContexts getRegistryConfig',
@@ -156,6 +164,12 @@ const calls: readonly Row[] = [
   [`read group + ${named('read')}`, 'Consume', { join: { group: 'shop.z', topics: [gone] } }],
   [`read group + ${named('read')}`, 'ResetOffsets', { group: name, topic: name, to: { from: 'earliest' } }],
   ['delete group', 'DeleteGroup', { name: gone }],
+  ['list group', 'ListQueues'],
+  ['describe topic', 'OpenQueue', { queue: name, settings: { none: '1' } }],
+  ['describe group', 'DescribeQueue', { queue: name }],
+  [`read group + ${named('read')}`, 'TakeJobs SettleJobs', { queue: name, worker: 'w' }],
+  ['read group', 'RenewJobs', { queue: name, worker: 'w' }],
+  [`describe group + ${named('read')}`, 'ExplainJob', { queue: name, id: '0:0' }],
   ['write transaction', 'InitTransactions EndTransaction', { transactionalId: gone }],
 ]
 
@@ -350,7 +364,14 @@ function sendJson({ json }: Lines, message: string, fields: object) {
 
 async function sendHttp({ http }: Lines, route: string, { body, query = '', ...fields }: Record<string, any>) {
   const { method, path } = routeTable.find((one) => one.name === route) ?? { method: 'GET', path: route }
-  const params: Record<string, string> = { topic: name, group: name, subject: `${name}-value`, broker: '0', ...fields }
+  const params: Record<string, string> = {
+    topic: name,
+    group: name,
+    queue: name,
+    subject: `${name}-value`,
+    broker: '0',
+    ...fields,
+  }
   const target = path.replace(/\{(\w+)\*?\}/g, (_, key: string) => params[key] ?? 'none')
   const answer = await http.send(`${method} ${target}${query}`, method.startsWith('P') ? body : undefined)
   const text = await answer.text()

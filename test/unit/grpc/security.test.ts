@@ -15,7 +15,8 @@ import { failureOf, GrpcClient, grpcMethods } from '../../support/grpc-client.js
 import { KafkaFixture } from '../../support/kafka-fixture.js'
 
 const [topic, name, stream] = [{ topic: 'secret' }, { name: 'secret' }, { name: { path: 'secret' } }]
-const lists = { ListTopics: {}, ListGroups: {}, DescribeCluster: {} }
+const queue = { queue: 'secret', topic: 'own' }
+const lists = { ListTopics: {}, ListGroups: {}, ListQueues: {}, DescribeCluster: {} }
 const requests = {
   Send: topic,
   Produce: { open: topic },
@@ -38,6 +39,12 @@ const requests = {
   DescribeGroup: name,
   ResetOffsets: { group: 'secret', topic: 'own', dryRun: true },
   DeleteGroup: name,
+  OpenQueue: { ...queue, worker: true },
+  TakeJobs: { ...queue, worker: 'w' },
+  SettleJobs: { ...queue, worker: 'w' },
+  RenewJobs: { queue: 'secret', worker: 'w' },
+  ExplainJob: { ...queue, id: '0:0' },
+  DescribeQueue: { queue: 'secret' },
 }
 
 describe('the security of gRPC', () => {
