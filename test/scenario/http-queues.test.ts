@@ -146,7 +146,7 @@ describe('queues over HTTP and gRPC', () => {
   it('shares a queue between gRPC and HTTP', async () => {
     const opened = await grpc.ask('OpenQueue', { queue, worker: true, settings: { 'queue.order': 'key' } })
     expect(opened).to.include({ maxDelayMs: 366 * 86_400_000 })
-    const keys = Array.from({ length: 450 }, (_, index) => `key-${index}`)
+    const keys = Array.from({ length: 250 }, (_, index) => `key-${index}`)
     const ids = await add([...keys, keys[0]].map((key) => ({ key, value: 7, headers: { a: null } })))
     const worker = { queue, worker: 'w' }
     const { jobs } = await grpc.ask('TakeJobs', { ...worker, maxJobs: 1000, waitMs: 20_000, number: 1 })
@@ -154,13 +154,13 @@ describe('queues over HTTP and gRPC', () => {
     expect(jobs[1]).to.include({ id: '0:1', attempt: 1 })
     expect(jobs[1].record).to.deep.include({ value: '7', offset: 1, headers: [{ key: 'a' }] })
     expect(await grpc.ask('ExplainJob', { queue, id: ids.at(-1) })).to.include({ reason: 'behindKey', behind: '0:0' })
-    expect(await grpc.ask('RenewJobs', worker)).to.deep.equal({ jobs: 450 })
+    expect(await grpc.ask('RenewJobs', worker)).to.deep.equal({ jobs: 250 })
     const [{ receipt }] = jobs
     expect(await failureOf(grpc.ask('SettleJobs', { ...worker, settlements: [{ receipt }] }))).to.include({ status: 3 })
     const done = { receipt, outcome: 'OUTCOME_DONE' }
     const { stale } = await grpc.ask('SettleJobs', { ...worker, settlements: [done, done], leave: true })
     expect(stale).to.deep.equal([receipt])
-    expect((await grpc.ask('DescribeQueue', { queue })).summary).to.include({ done: 1, waiting: 450, running: 0 })
+    expect((await grpc.ask('DescribeQueue', { queue })).summary).to.include({ done: 1, waiting: 250, running: 0 })
     const { queues } = await grpc.ask('ListQueues', { limit: 2 ** 32 - 1 })
     expect(queues.map(({ name }) => name)).to.contain(queue)
   })

@@ -67,7 +67,7 @@ export async function onceKnown<Answer>(call: Call, ask: () => Promise<Answer>):
   }
 }
 
-/** Locks of different queues have the same numbers, so a receipt must not work for another queue. */
+/** With it, a receipt that is sent to the wrong queue or topic gets an error, and is not merely stale. */
 function sealOf({ group, topic }: QueueName): string {
   return crc32cOf(encodeUtf8(`${topic} ${group}`), 0).toString(36)
 }
@@ -86,7 +86,7 @@ export function heldJobsOf(name: QueueName, { partition, locks }: TakenJobs): He
 export function settlementsOf(name: QueueName, endings: readonly Ending[]): JobSettlement[] {
   const seal = sealOf(name)
   return endings.map(({ receipt, outcome, delayMs = -1, reason = '' }) => {
-    const [, partition, offset, lock, given] = /^r(\d{1,9})-(\d{1,15})-(\d{1,15})-(\w+)$/.exec(receipt) ?? []
+    const [, partition, offset, lock, given] = /^r(\d{1,9})-(\d{1,15})-(\d{1,16})-(\w+)$/.exec(receipt) ?? []
     if (given !== seal) {
       const what = `the receipt ${shown(receipt)} is not from queue ${shown(name.group)} and topic ${shown(name.topic)}`
       const remedy = 'Send the receipt as the take returned it, with the same queue and topic.'

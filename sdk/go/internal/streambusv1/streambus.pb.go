@@ -30,6 +30,63 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
+type Settlement_Outcome int32
+
+const (
+	Settlement_OUTCOME_UNSPECIFIED Settlement_Outcome = 0
+	Settlement_OUTCOME_DONE        Settlement_Outcome = 1
+	Settlement_OUTCOME_RETRY       Settlement_Outcome = 2
+	// Another attempt is useless.
+	Settlement_OUTCOME_REJECT Settlement_Outcome = 3
+	// It was not begun, so the attempt doesn't count.
+	Settlement_OUTCOME_GIVE_BACK Settlement_Outcome = 4
+)
+
+// Enum value maps for Settlement_Outcome.
+var (
+	Settlement_Outcome_name = map[int32]string{
+		0: "OUTCOME_UNSPECIFIED",
+		1: "OUTCOME_DONE",
+		2: "OUTCOME_RETRY",
+		3: "OUTCOME_REJECT",
+		4: "OUTCOME_GIVE_BACK",
+	}
+	Settlement_Outcome_value = map[string]int32{
+		"OUTCOME_UNSPECIFIED": 0,
+		"OUTCOME_DONE":        1,
+		"OUTCOME_RETRY":       2,
+		"OUTCOME_REJECT":      3,
+		"OUTCOME_GIVE_BACK":   4,
+	}
+)
+
+func (x Settlement_Outcome) Enum() *Settlement_Outcome {
+	p := new(Settlement_Outcome)
+	*p = x
+	return p
+}
+
+func (x Settlement_Outcome) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (Settlement_Outcome) Descriptor() protoreflect.EnumDescriptor {
+	return file_streambus_v1_streambus_proto_enumTypes[0].Descriptor()
+}
+
+func (Settlement_Outcome) Type() protoreflect.EnumType {
+	return &file_streambus_v1_streambus_proto_enumTypes[0]
+}
+
+func (x Settlement_Outcome) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use Settlement_Outcome.Descriptor instead.
+func (Settlement_Outcome) EnumDescriptor() ([]byte, []int) {
+	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{44, 0}
+}
+
 type Record struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Key   []byte                 `protobuf:"bytes,1,opt,name=key,proto3,oneof" json:"key,omitempty"`
@@ -2712,6 +2769,1249 @@ func (*DeleteStreamResponse) Descriptor() ([]byte, []int) {
 	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{38}
 }
 
+type OpenQueueRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Queue string                 `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
+	Topic string                 `protobuf:"bytes,2,opt,name=topic,proto3" json:"topic,omitempty"`
+	// For a topic that has to be created. 0: one.
+	Partitions uint32 `protobuf:"varint,3,opt,name=partitions,proto3" json:"partitions,omitempty"`
+	// You will take jobs.
+	Worker bool `protobuf:"varint,4,opt,name=worker,proto3" json:"worker,omitempty"`
+	// They apply for the queue's first worker, or with the right alterConfigs. If `queue.order=key` is refused, the call
+	// fails.
+	Settings      map[string]string `protobuf:"bytes,5,rep,name=settings,proto3" json:"settings,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *OpenQueueRequest) Reset() {
+	*x = OpenQueueRequest{}
+	mi := &file_streambus_v1_streambus_proto_msgTypes[39]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *OpenQueueRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*OpenQueueRequest) ProtoMessage() {}
+
+func (x *OpenQueueRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_streambus_v1_streambus_proto_msgTypes[39]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use OpenQueueRequest.ProtoReflect.Descriptor instead.
+func (*OpenQueueRequest) Descriptor() ([]byte, []int) {
+	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{39}
+}
+
+func (x *OpenQueueRequest) GetQueue() string {
+	if x != nil {
+		return x.Queue
+	}
+	return ""
+}
+
+func (x *OpenQueueRequest) GetTopic() string {
+	if x != nil {
+		return x.Topic
+	}
+	return ""
+}
+
+func (x *OpenQueueRequest) GetPartitions() uint32 {
+	if x != nil {
+		return x.Partitions
+	}
+	return 0
+}
+
+func (x *OpenQueueRequest) GetWorker() bool {
+	if x != nil {
+		return x.Worker
+	}
+	return false
+}
+
+func (x *OpenQueueRequest) GetSettings() map[string]string {
+	if x != nil {
+		return x.Settings
+	}
+	return nil
+}
+
+type OpenQueueResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// All that are in force.
+	Settings map[string]string `protobuf:"bytes,1,rep,name=settings,proto3" json:"settings,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	// The topic's longest delay. 0: it takes no delayed jobs, and would hand them out at once.
+	MaxDelayMs int64 `protobuf:"varint,2,opt,name=max_delay_ms,json=maxDelayMs,proto3" json:"max_delay_ms,omitempty"`
+	// For the program's log: settings that you may not change.
+	Warning       *Problem `protobuf:"bytes,3,opt,name=warning,proto3" json:"warning,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *OpenQueueResponse) Reset() {
+	*x = OpenQueueResponse{}
+	mi := &file_streambus_v1_streambus_proto_msgTypes[40]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *OpenQueueResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*OpenQueueResponse) ProtoMessage() {}
+
+func (x *OpenQueueResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_streambus_v1_streambus_proto_msgTypes[40]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use OpenQueueResponse.ProtoReflect.Descriptor instead.
+func (*OpenQueueResponse) Descriptor() ([]byte, []int) {
+	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{40}
+}
+
+func (x *OpenQueueResponse) GetSettings() map[string]string {
+	if x != nil {
+		return x.Settings
+	}
+	return nil
+}
+
+func (x *OpenQueueResponse) GetMaxDelayMs() int64 {
+	if x != nil {
+		return x.MaxDelayMs
+	}
+	return 0
+}
+
+func (x *OpenQueueResponse) GetWarning() *Problem {
+	if x != nil {
+		return x.Warning
+	}
+	return nil
+}
+
+type TakeJobsRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Queue string                 `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
+	Topic string                 `protobuf:"bytes,2,opt,name=topic,proto3" json:"topic,omitempty"`
+	// Random, and new for each run of a worker. Up to 100 characters.
+	Worker string `protobuf:"bytes,3,opt,name=worker,proto3" json:"worker,omitempty"`
+	// Up to 1000. 0: one.
+	MaxJobs uint32 `protobuf:"varint,4,opt,name=max_jobs,json=maxJobs,proto3" json:"max_jobs,omitempty"`
+	// How long to wait for a job. The broker may answer sooner.
+	WaitMs uint32 `protobuf:"varint,5,opt,name=wait_ms,json=waitMs,proto3" json:"wait_ms,omitempty"`
+	// A second to 12 hours. 0: the queue's setting.
+	LockMs uint32 `protobuf:"varint,6,opt,name=lock_ms,json=lockMs,proto3" json:"lock_ms,omitempty"`
+	// Counts the worker's takes from 1, and may wrap. Repeat it after a failure, to get the jobs of a lost answer.
+	// 0: no repeats.
+	Number uint32 `protobuf:"varint,7,opt,name=number,proto3" json:"number,omitempty"`
+	// They apply first.
+	Settlements   []*Settlement `protobuf:"bytes,8,rep,name=settlements,proto3" json:"settlements,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TakeJobsRequest) Reset() {
+	*x = TakeJobsRequest{}
+	mi := &file_streambus_v1_streambus_proto_msgTypes[41]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TakeJobsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TakeJobsRequest) ProtoMessage() {}
+
+func (x *TakeJobsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_streambus_v1_streambus_proto_msgTypes[41]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TakeJobsRequest.ProtoReflect.Descriptor instead.
+func (*TakeJobsRequest) Descriptor() ([]byte, []int) {
+	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{41}
+}
+
+func (x *TakeJobsRequest) GetQueue() string {
+	if x != nil {
+		return x.Queue
+	}
+	return ""
+}
+
+func (x *TakeJobsRequest) GetTopic() string {
+	if x != nil {
+		return x.Topic
+	}
+	return ""
+}
+
+func (x *TakeJobsRequest) GetWorker() string {
+	if x != nil {
+		return x.Worker
+	}
+	return ""
+}
+
+func (x *TakeJobsRequest) GetMaxJobs() uint32 {
+	if x != nil {
+		return x.MaxJobs
+	}
+	return 0
+}
+
+func (x *TakeJobsRequest) GetWaitMs() uint32 {
+	if x != nil {
+		return x.WaitMs
+	}
+	return 0
+}
+
+func (x *TakeJobsRequest) GetLockMs() uint32 {
+	if x != nil {
+		return x.LockMs
+	}
+	return 0
+}
+
+func (x *TakeJobsRequest) GetNumber() uint32 {
+	if x != nil {
+		return x.Number
+	}
+	return 0
+}
+
+func (x *TakeJobsRequest) GetSettlements() []*Settlement {
+	if x != nil {
+		return x.Settlements
+	}
+	return nil
+}
+
+type TakeJobsResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// About 1 MiB at most, unless it is a single job.
+	Jobs   []*Job `protobuf:"bytes,1,rep,name=jobs,proto3" json:"jobs,omitempty"`
+	LockMs uint32 `protobuf:"varint,2,opt,name=lock_ms,json=lockMs,proto3" json:"lock_ms,omitempty"`
+	// As in SettleJobsResponse.
+	Stale         []string `protobuf:"bytes,3,rep,name=stale,proto3" json:"stale,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TakeJobsResponse) Reset() {
+	*x = TakeJobsResponse{}
+	mi := &file_streambus_v1_streambus_proto_msgTypes[42]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TakeJobsResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TakeJobsResponse) ProtoMessage() {}
+
+func (x *TakeJobsResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_streambus_v1_streambus_proto_msgTypes[42]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TakeJobsResponse.ProtoReflect.Descriptor instead.
+func (*TakeJobsResponse) Descriptor() ([]byte, []int) {
+	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{42}
+}
+
+func (x *TakeJobsResponse) GetJobs() []*Job {
+	if x != nil {
+		return x.Jobs
+	}
+	return nil
+}
+
+func (x *TakeJobsResponse) GetLockMs() uint32 {
+	if x != nil {
+		return x.LockMs
+	}
+	return 0
+}
+
+func (x *TakeJobsResponse) GetStale() []string {
+	if x != nil {
+		return x.Stale
+	}
+	return nil
+}
+
+type Job struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// PARTITION:OFFSET.
+	Id        string  `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	Partition uint32  `protobuf:"varint,2,opt,name=partition,proto3" json:"partition,omitempty"`
+	Record    *Record `protobuf:"bytes,3,opt,name=record,proto3" json:"record,omitempty"`
+	// From 1.
+	Attempt uint32 `protobuf:"varint,4,opt,name=attempt,proto3" json:"attempt,omitempty"`
+	// Names this attempt. Only the broker knows what it means.
+	Receipt       string `protobuf:"bytes,5,opt,name=receipt,proto3" json:"receipt,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Job) Reset() {
+	*x = Job{}
+	mi := &file_streambus_v1_streambus_proto_msgTypes[43]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Job) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Job) ProtoMessage() {}
+
+func (x *Job) ProtoReflect() protoreflect.Message {
+	mi := &file_streambus_v1_streambus_proto_msgTypes[43]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Job.ProtoReflect.Descriptor instead.
+func (*Job) Descriptor() ([]byte, []int) {
+	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{43}
+}
+
+func (x *Job) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *Job) GetPartition() uint32 {
+	if x != nil {
+		return x.Partition
+	}
+	return 0
+}
+
+func (x *Job) GetRecord() *Record {
+	if x != nil {
+		return x.Record
+	}
+	return nil
+}
+
+func (x *Job) GetAttempt() uint32 {
+	if x != nil {
+		return x.Attempt
+	}
+	return 0
+}
+
+func (x *Job) GetReceipt() string {
+	if x != nil {
+		return x.Receipt
+	}
+	return ""
+}
+
+type Settlement struct {
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Receipt string                 `protobuf:"bytes,1,opt,name=receipt,proto3" json:"receipt,omitempty"`
+	Outcome Settlement_Outcome     `protobuf:"varint,2,opt,name=outcome,proto3,enum=streambus.v1.Settlement_Outcome" json:"outcome,omitempty"`
+	// With RETRY: replaces the queue's backoff. At most a day.
+	DelayMs *uint32 `protobuf:"varint,3,opt,name=delay_ms,json=delayMs,proto3,oneof" json:"delay_ms,omitempty"`
+	// Why it failed. The broker keeps 1000 characters.
+	Reason        string `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Settlement) Reset() {
+	*x = Settlement{}
+	mi := &file_streambus_v1_streambus_proto_msgTypes[44]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Settlement) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Settlement) ProtoMessage() {}
+
+func (x *Settlement) ProtoReflect() protoreflect.Message {
+	mi := &file_streambus_v1_streambus_proto_msgTypes[44]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Settlement.ProtoReflect.Descriptor instead.
+func (*Settlement) Descriptor() ([]byte, []int) {
+	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{44}
+}
+
+func (x *Settlement) GetReceipt() string {
+	if x != nil {
+		return x.Receipt
+	}
+	return ""
+}
+
+func (x *Settlement) GetOutcome() Settlement_Outcome {
+	if x != nil {
+		return x.Outcome
+	}
+	return Settlement_OUTCOME_UNSPECIFIED
+}
+
+func (x *Settlement) GetDelayMs() uint32 {
+	if x != nil && x.DelayMs != nil {
+		return *x.DelayMs
+	}
+	return 0
+}
+
+func (x *Settlement) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+type SettleJobsRequest struct {
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	Queue  string                 `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
+	Topic  string                 `protobuf:"bytes,2,opt,name=topic,proto3" json:"topic,omitempty"`
+	Worker string                 `protobuf:"bytes,3,opt,name=worker,proto3" json:"worker,omitempty"`
+	// Up to 1000.
+	Settlements []*Settlement `protobuf:"bytes,4,rep,name=settlements,proto3" json:"settlements,omitempty"`
+	// Then gives back the worker's other jobs.
+	Leave         bool `protobuf:"varint,5,opt,name=leave,proto3" json:"leave,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SettleJobsRequest) Reset() {
+	*x = SettleJobsRequest{}
+	mi := &file_streambus_v1_streambus_proto_msgTypes[45]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SettleJobsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SettleJobsRequest) ProtoMessage() {}
+
+func (x *SettleJobsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_streambus_v1_streambus_proto_msgTypes[45]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SettleJobsRequest.ProtoReflect.Descriptor instead.
+func (*SettleJobsRequest) Descriptor() ([]byte, []int) {
+	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{45}
+}
+
+func (x *SettleJobsRequest) GetQueue() string {
+	if x != nil {
+		return x.Queue
+	}
+	return ""
+}
+
+func (x *SettleJobsRequest) GetTopic() string {
+	if x != nil {
+		return x.Topic
+	}
+	return ""
+}
+
+func (x *SettleJobsRequest) GetWorker() string {
+	if x != nil {
+		return x.Worker
+	}
+	return ""
+}
+
+func (x *SettleJobsRequest) GetSettlements() []*Settlement {
+	if x != nil {
+		return x.Settlements
+	}
+	return nil
+}
+
+func (x *SettleJobsRequest) GetLeave() bool {
+	if x != nil {
+		return x.Leave
+	}
+	return false
+}
+
+type SettleJobsResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The receipts that changed nothing: their locks had run out, or an earlier call had settled them.
+	Stale         []string `protobuf:"bytes,1,rep,name=stale,proto3" json:"stale,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SettleJobsResponse) Reset() {
+	*x = SettleJobsResponse{}
+	mi := &file_streambus_v1_streambus_proto_msgTypes[46]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SettleJobsResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SettleJobsResponse) ProtoMessage() {}
+
+func (x *SettleJobsResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_streambus_v1_streambus_proto_msgTypes[46]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SettleJobsResponse.ProtoReflect.Descriptor instead.
+func (*SettleJobsResponse) Descriptor() ([]byte, []int) {
+	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{46}
+}
+
+func (x *SettleJobsResponse) GetStale() []string {
+	if x != nil {
+		return x.Stale
+	}
+	return nil
+}
+
+type RenewJobsRequest struct {
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	Queue  string                 `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
+	Worker string                 `protobuf:"bytes,2,opt,name=worker,proto3" json:"worker,omitempty"`
+	// No lock lasts longer than this after its take. 0: no limit.
+	TimeoutMs     uint32 `protobuf:"varint,3,opt,name=timeout_ms,json=timeoutMs,proto3" json:"timeout_ms,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RenewJobsRequest) Reset() {
+	*x = RenewJobsRequest{}
+	mi := &file_streambus_v1_streambus_proto_msgTypes[47]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RenewJobsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RenewJobsRequest) ProtoMessage() {}
+
+func (x *RenewJobsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_streambus_v1_streambus_proto_msgTypes[47]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RenewJobsRequest.ProtoReflect.Descriptor instead.
+func (*RenewJobsRequest) Descriptor() ([]byte, []int) {
+	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{47}
+}
+
+func (x *RenewJobsRequest) GetQueue() string {
+	if x != nil {
+		return x.Queue
+	}
+	return ""
+}
+
+func (x *RenewJobsRequest) GetWorker() string {
+	if x != nil {
+		return x.Worker
+	}
+	return ""
+}
+
+func (x *RenewJobsRequest) GetTimeoutMs() uint32 {
+	if x != nil {
+		return x.TimeoutMs
+	}
+	return 0
+}
+
+type RenewJobsResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// How many the worker has.
+	Jobs          uint32 `protobuf:"varint,1,opt,name=jobs,proto3" json:"jobs,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RenewJobsResponse) Reset() {
+	*x = RenewJobsResponse{}
+	mi := &file_streambus_v1_streambus_proto_msgTypes[48]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RenewJobsResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RenewJobsResponse) ProtoMessage() {}
+
+func (x *RenewJobsResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_streambus_v1_streambus_proto_msgTypes[48]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RenewJobsResponse.ProtoReflect.Descriptor instead.
+func (*RenewJobsResponse) Descriptor() ([]byte, []int) {
+	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{48}
+}
+
+func (x *RenewJobsResponse) GetJobs() uint32 {
+	if x != nil {
+		return x.Jobs
+	}
+	return 0
+}
+
+type ExplainJobRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Queue         string                 `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
+	Topic         string                 `protobuf:"bytes,2,opt,name=topic,proto3" json:"topic,omitempty"`
+	Id            string                 `protobuf:"bytes,3,opt,name=id,proto3" json:"id,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ExplainJobRequest) Reset() {
+	*x = ExplainJobRequest{}
+	mi := &file_streambus_v1_streambus_proto_msgTypes[49]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ExplainJobRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ExplainJobRequest) ProtoMessage() {}
+
+func (x *ExplainJobRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_streambus_v1_streambus_proto_msgTypes[49]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ExplainJobRequest.ProtoReflect.Descriptor instead.
+func (*ExplainJobRequest) Descriptor() ([]byte, []int) {
+	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{49}
+}
+
+func (x *ExplainJobRequest) GetQueue() string {
+	if x != nil {
+		return x.Queue
+	}
+	return ""
+}
+
+func (x *ExplainJobRequest) GetTopic() string {
+	if x != nil {
+		return x.Topic
+	}
+	return ""
+}
+
+func (x *ExplainJobRequest) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+type ExplainJobResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// For programs, such as `delayed`, `backoff`, `behindKey`, `running` or `finished`.
+	Reason string `protobuf:"bytes,1,opt,name=reason,proto3" json:"reason,omitempty"`
+	// For people, such as "due in 3 days".
+	Text     string `protobuf:"bytes,2,opt,name=text,proto3" json:"text,omitempty"`
+	Attempts uint32 `protobuf:"varint,3,opt,name=attempts,proto3" json:"attempts,omitempty"`
+	// When it may run, or when it began to.
+	AtMs *int64 `protobuf:"varint,4,opt,name=at_ms,json=atMs,proto3,oneof" json:"at_ms,omitempty"`
+	// Why its last attempt failed.
+	Error string `protobuf:"bytes,5,opt,name=error,proto3" json:"error,omitempty"`
+	// The id of the job that holds its key.
+	Behind string `protobuf:"bytes,6,opt,name=behind,proto3" json:"behind,omitempty"`
+	// The worker that has it.
+	Worker string `protobuf:"bytes,7,opt,name=worker,proto3" json:"worker,omitempty"`
+	// About how many jobs of its partition go first.
+	Ahead         int64 `protobuf:"varint,8,opt,name=ahead,proto3" json:"ahead,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ExplainJobResponse) Reset() {
+	*x = ExplainJobResponse{}
+	mi := &file_streambus_v1_streambus_proto_msgTypes[50]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ExplainJobResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ExplainJobResponse) ProtoMessage() {}
+
+func (x *ExplainJobResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_streambus_v1_streambus_proto_msgTypes[50]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ExplainJobResponse.ProtoReflect.Descriptor instead.
+func (*ExplainJobResponse) Descriptor() ([]byte, []int) {
+	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{50}
+}
+
+func (x *ExplainJobResponse) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *ExplainJobResponse) GetText() string {
+	if x != nil {
+		return x.Text
+	}
+	return ""
+}
+
+func (x *ExplainJobResponse) GetAttempts() uint32 {
+	if x != nil {
+		return x.Attempts
+	}
+	return 0
+}
+
+func (x *ExplainJobResponse) GetAtMs() int64 {
+	if x != nil && x.AtMs != nil {
+		return *x.AtMs
+	}
+	return 0
+}
+
+func (x *ExplainJobResponse) GetError() string {
+	if x != nil {
+		return x.Error
+	}
+	return ""
+}
+
+func (x *ExplainJobResponse) GetBehind() string {
+	if x != nil {
+		return x.Behind
+	}
+	return ""
+}
+
+func (x *ExplainJobResponse) GetWorker() string {
+	if x != nil {
+		return x.Worker
+	}
+	return ""
+}
+
+func (x *ExplainJobResponse) GetAhead() int64 {
+	if x != nil {
+		return x.Ahead
+	}
+	return 0
+}
+
+type QueueSummary struct {
+	state           protoimpl.MessageState `protogen:"open.v1"`
+	Name            string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Topics          []string               `protobuf:"bytes,2,rep,name=topics,proto3" json:"topics,omitempty"`
+	DeadLetterTopic string                 `protobuf:"bytes,3,opt,name=dead_letter_topic,json=deadLetterTopic,proto3" json:"dead_letter_topic,omitempty"`
+	Workers         uint32                 `protobuf:"varint,4,opt,name=workers,proto3" json:"workers,omitempty"`
+	// Unfinished jobs: for a worker or their key, for their time, with a worker, in a backoff, and before their letter.
+	Waiting  int64 `protobuf:"varint,5,opt,name=waiting,proto3" json:"waiting,omitempty"`
+	Delayed  int64 `protobuf:"varint,6,opt,name=delayed,proto3" json:"delayed,omitempty"`
+	Running  int64 `protobuf:"varint,7,opt,name=running,proto3" json:"running,omitempty"`
+	Retrying int64 `protobuf:"varint,8,opt,name=retrying,proto3" json:"retrying,omitempty"`
+	Dying    int64 `protobuf:"varint,9,opt,name=dying,proto3" json:"dying,omitempty"`
+	// Finished jobs: accepted, dead letters, failed without a topic for letters, and deleted from the topic too early.
+	Done    int64 `protobuf:"varint,10,opt,name=done,proto3" json:"done,omitempty"`
+	Dead    int64 `protobuf:"varint,11,opt,name=dead,proto3" json:"dead,omitempty"`
+	Dropped int64 `protobuf:"varint,12,opt,name=dropped,proto3" json:"dropped,omitempty"`
+	Expired int64 `protobuf:"varint,13,opt,name=expired,proto3" json:"expired,omitempty"`
+	// The job that has waited longest. Empty: none waits.
+	OldestId       string `protobuf:"bytes,14,opt,name=oldest_id,json=oldestId,proto3" json:"oldest_id,omitempty"`
+	OldestWaitedMs int64  `protobuf:"varint,15,opt,name=oldest_waited_ms,json=oldestWaitedMs,proto3" json:"oldest_waited_ms,omitempty"`
+	// `waiting` and `delayed` are right only in their sum.
+	Estimate bool `protobuf:"varint,16,opt,name=estimate,proto3" json:"estimate,omitempty"`
+	// Why dead letters can't be stored or the topic can't be read.
+	Problem       string `protobuf:"bytes,17,opt,name=problem,proto3" json:"problem,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *QueueSummary) Reset() {
+	*x = QueueSummary{}
+	mi := &file_streambus_v1_streambus_proto_msgTypes[51]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *QueueSummary) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*QueueSummary) ProtoMessage() {}
+
+func (x *QueueSummary) ProtoReflect() protoreflect.Message {
+	mi := &file_streambus_v1_streambus_proto_msgTypes[51]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use QueueSummary.ProtoReflect.Descriptor instead.
+func (*QueueSummary) Descriptor() ([]byte, []int) {
+	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{51}
+}
+
+func (x *QueueSummary) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *QueueSummary) GetTopics() []string {
+	if x != nil {
+		return x.Topics
+	}
+	return nil
+}
+
+func (x *QueueSummary) GetDeadLetterTopic() string {
+	if x != nil {
+		return x.DeadLetterTopic
+	}
+	return ""
+}
+
+func (x *QueueSummary) GetWorkers() uint32 {
+	if x != nil {
+		return x.Workers
+	}
+	return 0
+}
+
+func (x *QueueSummary) GetWaiting() int64 {
+	if x != nil {
+		return x.Waiting
+	}
+	return 0
+}
+
+func (x *QueueSummary) GetDelayed() int64 {
+	if x != nil {
+		return x.Delayed
+	}
+	return 0
+}
+
+func (x *QueueSummary) GetRunning() int64 {
+	if x != nil {
+		return x.Running
+	}
+	return 0
+}
+
+func (x *QueueSummary) GetRetrying() int64 {
+	if x != nil {
+		return x.Retrying
+	}
+	return 0
+}
+
+func (x *QueueSummary) GetDying() int64 {
+	if x != nil {
+		return x.Dying
+	}
+	return 0
+}
+
+func (x *QueueSummary) GetDone() int64 {
+	if x != nil {
+		return x.Done
+	}
+	return 0
+}
+
+func (x *QueueSummary) GetDead() int64 {
+	if x != nil {
+		return x.Dead
+	}
+	return 0
+}
+
+func (x *QueueSummary) GetDropped() int64 {
+	if x != nil {
+		return x.Dropped
+	}
+	return 0
+}
+
+func (x *QueueSummary) GetExpired() int64 {
+	if x != nil {
+		return x.Expired
+	}
+	return 0
+}
+
+func (x *QueueSummary) GetOldestId() string {
+	if x != nil {
+		return x.OldestId
+	}
+	return ""
+}
+
+func (x *QueueSummary) GetOldestWaitedMs() int64 {
+	if x != nil {
+		return x.OldestWaitedMs
+	}
+	return 0
+}
+
+func (x *QueueSummary) GetEstimate() bool {
+	if x != nil {
+		return x.Estimate
+	}
+	return false
+}
+
+func (x *QueueSummary) GetProblem() string {
+	if x != nil {
+		return x.Problem
+	}
+	return ""
+}
+
+type DescribeQueueRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Queue         string                 `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DescribeQueueRequest) Reset() {
+	*x = DescribeQueueRequest{}
+	mi := &file_streambus_v1_streambus_proto_msgTypes[52]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DescribeQueueRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DescribeQueueRequest) ProtoMessage() {}
+
+func (x *DescribeQueueRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_streambus_v1_streambus_proto_msgTypes[52]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DescribeQueueRequest.ProtoReflect.Descriptor instead.
+func (*DescribeQueueRequest) Descriptor() ([]byte, []int) {
+	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{52}
+}
+
+func (x *DescribeQueueRequest) GetQueue() string {
+	if x != nil {
+		return x.Queue
+	}
+	return ""
+}
+
+type DescribeQueueResponse struct {
+	state    protoimpl.MessageState `protogen:"open.v1"`
+	Summary  *QueueSummary          `protobuf:"bytes,1,opt,name=summary,proto3" json:"summary,omitempty"`
+	Settings map[string]string      `protobuf:"bytes,2,rep,name=settings,proto3" json:"settings,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	// What puts its jobs at risk or holds them up.
+	Warnings      []string `protobuf:"bytes,3,rep,name=warnings,proto3" json:"warnings,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DescribeQueueResponse) Reset() {
+	*x = DescribeQueueResponse{}
+	mi := &file_streambus_v1_streambus_proto_msgTypes[53]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DescribeQueueResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DescribeQueueResponse) ProtoMessage() {}
+
+func (x *DescribeQueueResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_streambus_v1_streambus_proto_msgTypes[53]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DescribeQueueResponse.ProtoReflect.Descriptor instead.
+func (*DescribeQueueResponse) Descriptor() ([]byte, []int) {
+	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{53}
+}
+
+func (x *DescribeQueueResponse) GetSummary() *QueueSummary {
+	if x != nil {
+		return x.Summary
+	}
+	return nil
+}
+
+func (x *DescribeQueueResponse) GetSettings() map[string]string {
+	if x != nil {
+		return x.Settings
+	}
+	return nil
+}
+
+func (x *DescribeQueueResponse) GetWarnings() []string {
+	if x != nil {
+		return x.Warnings
+	}
+	return nil
+}
+
+type ListQueuesRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	After         string                 `protobuf:"bytes,1,opt,name=after,proto3" json:"after,omitempty"`
+	Limit         uint32                 `protobuf:"varint,2,opt,name=limit,proto3" json:"limit,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListQueuesRequest) Reset() {
+	*x = ListQueuesRequest{}
+	mi := &file_streambus_v1_streambus_proto_msgTypes[54]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListQueuesRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListQueuesRequest) ProtoMessage() {}
+
+func (x *ListQueuesRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_streambus_v1_streambus_proto_msgTypes[54]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListQueuesRequest.ProtoReflect.Descriptor instead.
+func (*ListQueuesRequest) Descriptor() ([]byte, []int) {
+	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{54}
+}
+
+func (x *ListQueuesRequest) GetAfter() string {
+	if x != nil {
+		return x.After
+	}
+	return ""
+}
+
+func (x *ListQueuesRequest) GetLimit() uint32 {
+	if x != nil {
+		return x.Limit
+	}
+	return 0
+}
+
+type ListQueuesResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Queues        []*QueueSummary        `protobuf:"bytes,1,rep,name=queues,proto3" json:"queues,omitempty"`
+	Next          string                 `protobuf:"bytes,2,opt,name=next,proto3" json:"next,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListQueuesResponse) Reset() {
+	*x = ListQueuesResponse{}
+	mi := &file_streambus_v1_streambus_proto_msgTypes[55]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListQueuesResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListQueuesResponse) ProtoMessage() {}
+
+func (x *ListQueuesResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_streambus_v1_streambus_proto_msgTypes[55]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListQueuesResponse.ProtoReflect.Descriptor instead.
+func (*ListQueuesResponse) Descriptor() ([]byte, []int) {
+	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{55}
+}
+
+func (x *ListQueuesResponse) GetQueues() []*QueueSummary {
+	if x != nil {
+		return x.Queues
+	}
+	return nil
+}
+
+func (x *ListQueuesResponse) GetNext() string {
+	if x != nil {
+		return x.Next
+	}
+	return ""
+}
+
 type CreateTopicRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
@@ -2727,7 +4027,7 @@ type CreateTopicRequest struct {
 
 func (x *CreateTopicRequest) Reset() {
 	*x = CreateTopicRequest{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[39]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2739,7 +4039,7 @@ func (x *CreateTopicRequest) String() string {
 func (*CreateTopicRequest) ProtoMessage() {}
 
 func (x *CreateTopicRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[39]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2752,7 +4052,7 @@ func (x *CreateTopicRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateTopicRequest.ProtoReflect.Descriptor instead.
 func (*CreateTopicRequest) Descriptor() ([]byte, []int) {
-	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{39}
+	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *CreateTopicRequest) GetName() string {
@@ -2799,7 +4099,7 @@ type CreateTopicResponse struct {
 
 func (x *CreateTopicResponse) Reset() {
 	*x = CreateTopicResponse{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[40]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2811,7 +4111,7 @@ func (x *CreateTopicResponse) String() string {
 func (*CreateTopicResponse) ProtoMessage() {}
 
 func (x *CreateTopicResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[40]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2824,7 +4124,7 @@ func (x *CreateTopicResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateTopicResponse.ProtoReflect.Descriptor instead.
 func (*CreateTopicResponse) Descriptor() ([]byte, []int) {
-	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{40}
+	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *CreateTopicResponse) GetTopicId() string {
@@ -2847,7 +4147,7 @@ type AlterTopicRequest struct {
 
 func (x *AlterTopicRequest) Reset() {
 	*x = AlterTopicRequest{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[41]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2859,7 +4159,7 @@ func (x *AlterTopicRequest) String() string {
 func (*AlterTopicRequest) ProtoMessage() {}
 
 func (x *AlterTopicRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[41]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2872,7 +4172,7 @@ func (x *AlterTopicRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AlterTopicRequest.ProtoReflect.Descriptor instead.
 func (*AlterTopicRequest) Descriptor() ([]byte, []int) {
-	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{41}
+	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *AlterTopicRequest) GetName() string {
@@ -2904,7 +4204,7 @@ type AlterTopicResponse struct {
 
 func (x *AlterTopicResponse) Reset() {
 	*x = AlterTopicResponse{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[42]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2916,7 +4216,7 @@ func (x *AlterTopicResponse) String() string {
 func (*AlterTopicResponse) ProtoMessage() {}
 
 func (x *AlterTopicResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[42]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2929,7 +4229,7 @@ func (x *AlterTopicResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AlterTopicResponse.ProtoReflect.Descriptor instead.
 func (*AlterTopicResponse) Descriptor() ([]byte, []int) {
-	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{42}
+	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{59}
 }
 
 type DeleteTopicRequest struct {
@@ -2941,7 +4241,7 @@ type DeleteTopicRequest struct {
 
 func (x *DeleteTopicRequest) Reset() {
 	*x = DeleteTopicRequest{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[43]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2953,7 +4253,7 @@ func (x *DeleteTopicRequest) String() string {
 func (*DeleteTopicRequest) ProtoMessage() {}
 
 func (x *DeleteTopicRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[43]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2966,7 +4266,7 @@ func (x *DeleteTopicRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteTopicRequest.ProtoReflect.Descriptor instead.
 func (*DeleteTopicRequest) Descriptor() ([]byte, []int) {
-	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{43}
+	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *DeleteTopicRequest) GetName() string {
@@ -2984,7 +4284,7 @@ type DeleteTopicResponse struct {
 
 func (x *DeleteTopicResponse) Reset() {
 	*x = DeleteTopicResponse{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[44]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2996,7 +4296,7 @@ func (x *DeleteTopicResponse) String() string {
 func (*DeleteTopicResponse) ProtoMessage() {}
 
 func (x *DeleteTopicResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[44]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3009,7 +4309,7 @@ func (x *DeleteTopicResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteTopicResponse.ProtoReflect.Descriptor instead.
 func (*DeleteTopicResponse) Descriptor() ([]byte, []int) {
-	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{44}
+	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{61}
 }
 
 type DescribeTopicRequest struct {
@@ -3021,7 +4321,7 @@ type DescribeTopicRequest struct {
 
 func (x *DescribeTopicRequest) Reset() {
 	*x = DescribeTopicRequest{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[45]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3033,7 +4333,7 @@ func (x *DescribeTopicRequest) String() string {
 func (*DescribeTopicRequest) ProtoMessage() {}
 
 func (x *DescribeTopicRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[45]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3046,7 +4346,7 @@ func (x *DescribeTopicRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeTopicRequest.ProtoReflect.Descriptor instead.
 func (*DescribeTopicRequest) Descriptor() ([]byte, []int) {
-	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{45}
+	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *DescribeTopicRequest) GetName() string {
@@ -3067,7 +4367,7 @@ type DescribeTopicResponse struct {
 
 func (x *DescribeTopicResponse) Reset() {
 	*x = DescribeTopicResponse{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[46]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3079,7 +4379,7 @@ func (x *DescribeTopicResponse) String() string {
 func (*DescribeTopicResponse) ProtoMessage() {}
 
 func (x *DescribeTopicResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[46]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3092,7 +4392,7 @@ func (x *DescribeTopicResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeTopicResponse.ProtoReflect.Descriptor instead.
 func (*DescribeTopicResponse) Descriptor() ([]byte, []int) {
-	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{46}
+	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *DescribeTopicResponse) GetTopicId() string {
@@ -3126,7 +4426,7 @@ type ListTopicsRequest struct {
 
 func (x *ListTopicsRequest) Reset() {
 	*x = ListTopicsRequest{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[47]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3138,7 +4438,7 @@ func (x *ListTopicsRequest) String() string {
 func (*ListTopicsRequest) ProtoMessage() {}
 
 func (x *ListTopicsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[47]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3151,7 +4451,7 @@ func (x *ListTopicsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListTopicsRequest.ProtoReflect.Descriptor instead.
 func (*ListTopicsRequest) Descriptor() ([]byte, []int) {
-	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{47}
+	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *ListTopicsRequest) GetAfter() string {
@@ -3178,7 +4478,7 @@ type ListTopicsResponse struct {
 
 func (x *ListTopicsResponse) Reset() {
 	*x = ListTopicsResponse{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[48]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3190,7 +4490,7 @@ func (x *ListTopicsResponse) String() string {
 func (*ListTopicsResponse) ProtoMessage() {}
 
 func (x *ListTopicsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[48]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3203,7 +4503,7 @@ func (x *ListTopicsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListTopicsResponse.ProtoReflect.Descriptor instead.
 func (*ListTopicsResponse) Descriptor() ([]byte, []int) {
-	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{48}
+	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *ListTopicsResponse) GetNames() []string {
@@ -3230,7 +4530,7 @@ type ListGroupsRequest struct {
 
 func (x *ListGroupsRequest) Reset() {
 	*x = ListGroupsRequest{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[49]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3242,7 +4542,7 @@ func (x *ListGroupsRequest) String() string {
 func (*ListGroupsRequest) ProtoMessage() {}
 
 func (x *ListGroupsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[49]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3255,7 +4555,7 @@ func (x *ListGroupsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListGroupsRequest.ProtoReflect.Descriptor instead.
 func (*ListGroupsRequest) Descriptor() ([]byte, []int) {
-	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{49}
+	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *ListGroupsRequest) GetAfter() string {
@@ -3282,7 +4582,7 @@ type ListGroupsResponse struct {
 
 func (x *ListGroupsResponse) Reset() {
 	*x = ListGroupsResponse{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[50]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3294,7 +4594,7 @@ func (x *ListGroupsResponse) String() string {
 func (*ListGroupsResponse) ProtoMessage() {}
 
 func (x *ListGroupsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[50]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3307,7 +4607,7 @@ func (x *ListGroupsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListGroupsResponse.ProtoReflect.Descriptor instead.
 func (*ListGroupsResponse) Descriptor() ([]byte, []int) {
-	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{50}
+	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *ListGroupsResponse) GetNames() []string {
@@ -3333,7 +4633,7 @@ type DescribeGroupRequest struct {
 
 func (x *DescribeGroupRequest) Reset() {
 	*x = DescribeGroupRequest{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[51]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3345,7 +4645,7 @@ func (x *DescribeGroupRequest) String() string {
 func (*DescribeGroupRequest) ProtoMessage() {}
 
 func (x *DescribeGroupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[51]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3358,7 +4658,7 @@ func (x *DescribeGroupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeGroupRequest.ProtoReflect.Descriptor instead.
 func (*DescribeGroupRequest) Descriptor() ([]byte, []int) {
-	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{51}
+	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *DescribeGroupRequest) GetName() string {
@@ -3379,7 +4679,7 @@ type DescribeGroupResponse struct {
 
 func (x *DescribeGroupResponse) Reset() {
 	*x = DescribeGroupResponse{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[52]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3391,7 +4691,7 @@ func (x *DescribeGroupResponse) String() string {
 func (*DescribeGroupResponse) ProtoMessage() {}
 
 func (x *DescribeGroupResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[52]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3404,7 +4704,7 @@ func (x *DescribeGroupResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeGroupResponse.ProtoReflect.Descriptor instead.
 func (*DescribeGroupResponse) Descriptor() ([]byte, []int) {
-	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{52}
+	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *DescribeGroupResponse) GetState() string {
@@ -3440,7 +4740,7 @@ type ResetOffsetsRequest struct {
 
 func (x *ResetOffsetsRequest) Reset() {
 	*x = ResetOffsetsRequest{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[53]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3452,7 +4752,7 @@ func (x *ResetOffsetsRequest) String() string {
 func (*ResetOffsetsRequest) ProtoMessage() {}
 
 func (x *ResetOffsetsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[53]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3465,7 +4765,7 @@ func (x *ResetOffsetsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResetOffsetsRequest.ProtoReflect.Descriptor instead.
 func (*ResetOffsetsRequest) Descriptor() ([]byte, []int) {
-	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{53}
+	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *ResetOffsetsRequest) GetGroup() string {
@@ -3505,7 +4805,7 @@ type ResetOffsetsResponse struct {
 
 func (x *ResetOffsetsResponse) Reset() {
 	*x = ResetOffsetsResponse{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[54]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3517,7 +4817,7 @@ func (x *ResetOffsetsResponse) String() string {
 func (*ResetOffsetsResponse) ProtoMessage() {}
 
 func (x *ResetOffsetsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[54]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3530,7 +4830,7 @@ func (x *ResetOffsetsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResetOffsetsResponse.ProtoReflect.Descriptor instead.
 func (*ResetOffsetsResponse) Descriptor() ([]byte, []int) {
-	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{54}
+	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *ResetOffsetsResponse) GetOffsets() *Offsets {
@@ -3549,7 +4849,7 @@ type DeleteGroupRequest struct {
 
 func (x *DeleteGroupRequest) Reset() {
 	*x = DeleteGroupRequest{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[55]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3561,7 +4861,7 @@ func (x *DeleteGroupRequest) String() string {
 func (*DeleteGroupRequest) ProtoMessage() {}
 
 func (x *DeleteGroupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[55]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3574,7 +4874,7 @@ func (x *DeleteGroupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteGroupRequest.ProtoReflect.Descriptor instead.
 func (*DeleteGroupRequest) Descriptor() ([]byte, []int) {
-	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{55}
+	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *DeleteGroupRequest) GetName() string {
@@ -3592,7 +4892,7 @@ type DeleteGroupResponse struct {
 
 func (x *DeleteGroupResponse) Reset() {
 	*x = DeleteGroupResponse{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[56]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3604,7 +4904,7 @@ func (x *DeleteGroupResponse) String() string {
 func (*DeleteGroupResponse) ProtoMessage() {}
 
 func (x *DeleteGroupResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[56]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3617,7 +4917,7 @@ func (x *DeleteGroupResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteGroupResponse.ProtoReflect.Descriptor instead.
 func (*DeleteGroupResponse) Descriptor() ([]byte, []int) {
-	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{56}
+	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{73}
 }
 
 type DescribeClusterRequest struct {
@@ -3628,7 +4928,7 @@ type DescribeClusterRequest struct {
 
 func (x *DescribeClusterRequest) Reset() {
 	*x = DescribeClusterRequest{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[57]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3640,7 +4940,7 @@ func (x *DescribeClusterRequest) String() string {
 func (*DescribeClusterRequest) ProtoMessage() {}
 
 func (x *DescribeClusterRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[57]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3653,7 +4953,7 @@ func (x *DescribeClusterRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeClusterRequest.ProtoReflect.Descriptor instead.
 func (*DescribeClusterRequest) Descriptor() ([]byte, []int) {
-	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{57}
+	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{74}
 }
 
 type DescribeClusterResponse struct {
@@ -3669,7 +4969,7 @@ type DescribeClusterResponse struct {
 
 func (x *DescribeClusterResponse) Reset() {
 	*x = DescribeClusterResponse{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[58]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3681,7 +4981,7 @@ func (x *DescribeClusterResponse) String() string {
 func (*DescribeClusterResponse) ProtoMessage() {}
 
 func (x *DescribeClusterResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[58]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3694,7 +4994,7 @@ func (x *DescribeClusterResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeClusterResponse.ProtoReflect.Descriptor instead.
 func (*DescribeClusterResponse) Descriptor() ([]byte, []int) {
-	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{58}
+	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *DescribeClusterResponse) GetClusterId() string {
@@ -3733,7 +5033,7 @@ type ProduceRequest_Open struct {
 
 func (x *ProduceRequest_Open) Reset() {
 	*x = ProduceRequest_Open{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[59]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3745,7 +5045,7 @@ func (x *ProduceRequest_Open) String() string {
 func (*ProduceRequest_Open) ProtoMessage() {}
 
 func (x *ProduceRequest_Open) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[59]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3804,7 +5104,7 @@ type ProduceRequest_Append struct {
 
 func (x *ProduceRequest_Append) Reset() {
 	*x = ProduceRequest_Append{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[60]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3816,7 +5116,7 @@ func (x *ProduceRequest_Append) String() string {
 func (*ProduceRequest_Append) ProtoMessage() {}
 
 func (x *ProduceRequest_Append) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[60]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3869,7 +5169,7 @@ type ProduceResponse_Opened struct {
 
 func (x *ProduceResponse_Opened) Reset() {
 	*x = ProduceResponse_Opened{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[63]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3881,7 +5181,7 @@ func (x *ProduceResponse_Opened) String() string {
 func (*ProduceResponse_Opened) ProtoMessage() {}
 
 func (x *ProduceResponse_Opened) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[63]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3915,7 +5215,7 @@ type ProduceResponse_Appended struct {
 
 func (x *ProduceResponse_Appended) Reset() {
 	*x = ProduceResponse_Appended{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[64]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3927,7 +5227,7 @@ func (x *ProduceResponse_Appended) String() string {
 func (*ProduceResponse_Appended) ProtoMessage() {}
 
 func (x *ProduceResponse_Appended) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[64]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3972,7 +5272,7 @@ type ProduceResponse_Resend struct {
 
 func (x *ProduceResponse_Resend) Reset() {
 	*x = ProduceResponse_Resend{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[65]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3984,7 +5284,7 @@ func (x *ProduceResponse_Resend) String() string {
 func (*ProduceResponse_Resend) ProtoMessage() {}
 
 func (x *ProduceResponse_Resend) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[65]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4033,7 +5333,7 @@ type ProduceResponse_Refusal struct {
 
 func (x *ProduceResponse_Refusal) Reset() {
 	*x = ProduceResponse_Refusal{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[66]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4045,7 +5345,7 @@ func (x *ProduceResponse_Refusal) String() string {
 func (*ProduceResponse_Refusal) ProtoMessage() {}
 
 func (x *ProduceResponse_Refusal) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[66]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4102,7 +5402,7 @@ type ConsumeRequest_Join struct {
 
 func (x *ConsumeRequest_Join) Reset() {
 	*x = ConsumeRequest_Join{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[70]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4114,7 +5414,7 @@ func (x *ConsumeRequest_Join) String() string {
 func (*ConsumeRequest_Join) ProtoMessage() {}
 
 func (x *ConsumeRequest_Join) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[70]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4221,7 +5521,7 @@ type ConsumeRequest_Retry struct {
 
 func (x *ConsumeRequest_Retry) Reset() {
 	*x = ConsumeRequest_Retry{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[71]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4233,7 +5533,7 @@ func (x *ConsumeRequest_Retry) String() string {
 func (*ConsumeRequest_Retry) ProtoMessage() {}
 
 func (x *ConsumeRequest_Retry) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[71]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4288,7 +5588,7 @@ type ConsumeRequest_Finished struct {
 
 func (x *ConsumeRequest_Finished) Reset() {
 	*x = ConsumeRequest_Finished{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[72]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4300,7 +5600,7 @@ func (x *ConsumeRequest_Finished) String() string {
 func (*ConsumeRequest_Finished) ProtoMessage() {}
 
 func (x *ConsumeRequest_Finished) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[72]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4348,7 +5648,7 @@ type ConsumeRequest_Ack struct {
 
 func (x *ConsumeRequest_Ack) Reset() {
 	*x = ConsumeRequest_Ack{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[73]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4360,7 +5660,7 @@ func (x *ConsumeRequest_Ack) String() string {
 func (*ConsumeRequest_Ack) ProtoMessage() {}
 
 func (x *ConsumeRequest_Ack) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[73]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4404,7 +5704,7 @@ type ConsumeRequest_Nack struct {
 
 func (x *ConsumeRequest_Nack) Reset() {
 	*x = ConsumeRequest_Nack{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[74]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4416,7 +5716,7 @@ func (x *ConsumeRequest_Nack) String() string {
 func (*ConsumeRequest_Nack) ProtoMessage() {}
 
 func (x *ConsumeRequest_Nack) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[74]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4471,7 +5771,7 @@ type ConsumeRequest_Release struct {
 
 func (x *ConsumeRequest_Release) Reset() {
 	*x = ConsumeRequest_Release{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[75]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4483,7 +5783,7 @@ func (x *ConsumeRequest_Release) String() string {
 func (*ConsumeRequest_Release) ProtoMessage() {}
 
 func (x *ConsumeRequest_Release) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[75]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4524,7 +5824,7 @@ type ConsumeRequest_Heartbeat struct {
 
 func (x *ConsumeRequest_Heartbeat) Reset() {
 	*x = ConsumeRequest_Heartbeat{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[76]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4536,7 +5836,7 @@ func (x *ConsumeRequest_Heartbeat) String() string {
 func (*ConsumeRequest_Heartbeat) ProtoMessage() {}
 
 func (x *ConsumeRequest_Heartbeat) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[76]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4572,7 +5872,7 @@ type ConsumeRequest_Enlist struct {
 
 func (x *ConsumeRequest_Enlist) Reset() {
 	*x = ConsumeRequest_Enlist{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[77]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4584,7 +5884,7 @@ func (x *ConsumeRequest_Enlist) String() string {
 func (*ConsumeRequest_Enlist) ProtoMessage() {}
 
 func (x *ConsumeRequest_Enlist) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[77]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4633,7 +5933,7 @@ type ConsumeResponse_Joined struct {
 
 func (x *ConsumeResponse_Joined) Reset() {
 	*x = ConsumeResponse_Joined{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[78]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4645,7 +5945,7 @@ func (x *ConsumeResponse_Joined) String() string {
 func (*ConsumeResponse_Joined) ProtoMessage() {}
 
 func (x *ConsumeResponse_Joined) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[78]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4692,7 +5992,7 @@ type ConsumeResponse_Lease struct {
 
 func (x *ConsumeResponse_Lease) Reset() {
 	*x = ConsumeResponse_Lease{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[79]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4704,7 +6004,7 @@ func (x *ConsumeResponse_Lease) String() string {
 func (*ConsumeResponse_Lease) ProtoMessage() {}
 
 func (x *ConsumeResponse_Lease) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[79]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4781,7 +6081,7 @@ type ConsumeResponse_Revoke struct {
 
 func (x *ConsumeResponse_Revoke) Reset() {
 	*x = ConsumeResponse_Revoke{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[80]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4793,7 +6093,7 @@ func (x *ConsumeResponse_Revoke) String() string {
 func (*ConsumeResponse_Revoke) ProtoMessage() {}
 
 func (x *ConsumeResponse_Revoke) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[80]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4834,7 +6134,7 @@ type ConsumeResponse_Assignment struct {
 
 func (x *ConsumeResponse_Assignment) Reset() {
 	*x = ConsumeResponse_Assignment{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[81]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4846,7 +6146,7 @@ func (x *ConsumeResponse_Assignment) String() string {
 func (*ConsumeResponse_Assignment) ProtoMessage() {}
 
 func (x *ConsumeResponse_Assignment) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[81]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4879,7 +6179,7 @@ type ConsumeResponse_Enlisted struct {
 
 func (x *ConsumeResponse_Enlisted) Reset() {
 	*x = ConsumeResponse_Enlisted{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[82]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4891,7 +6191,7 @@ func (x *ConsumeResponse_Enlisted) String() string {
 func (*ConsumeResponse_Enlisted) ProtoMessage() {}
 
 func (x *ConsumeResponse_Enlisted) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[82]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4924,7 +6224,7 @@ type ConsumeResponse_Assignment_Partition struct {
 
 func (x *ConsumeResponse_Assignment_Partition) Reset() {
 	*x = ConsumeResponse_Assignment_Partition{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[83]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4936,7 +6236,7 @@ func (x *ConsumeResponse_Assignment_Partition) String() string {
 func (*ConsumeResponse_Assignment_Partition) ProtoMessage() {}
 
 func (x *ConsumeResponse_Assignment_Partition) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[83]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4978,7 +6278,7 @@ type AppendStreamRequest_Writer struct {
 
 func (x *AppendStreamRequest_Writer) Reset() {
 	*x = AppendStreamRequest_Writer{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[84]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4990,7 +6290,7 @@ func (x *AppendStreamRequest_Writer) String() string {
 func (*AppendStreamRequest_Writer) ProtoMessage() {}
 
 func (x *AppendStreamRequest_Writer) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[84]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5038,7 +6338,7 @@ type DescribeTopicResponse_Partition struct {
 
 func (x *DescribeTopicResponse_Partition) Reset() {
 	*x = DescribeTopicResponse_Partition{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[88]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5050,7 +6350,7 @@ func (x *DescribeTopicResponse_Partition) String() string {
 func (*DescribeTopicResponse_Partition) ProtoMessage() {}
 
 func (x *DescribeTopicResponse_Partition) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[88]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5063,7 +6363,7 @@ func (x *DescribeTopicResponse_Partition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeTopicResponse_Partition.ProtoReflect.Descriptor instead.
 func (*DescribeTopicResponse_Partition) Descriptor() ([]byte, []int) {
-	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{46, 1}
+	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{63, 1}
 }
 
 func (x *DescribeTopicResponse_Partition) GetStartOffset() int64 {
@@ -5103,7 +6403,7 @@ type DescribeGroupResponse_Lag struct {
 
 func (x *DescribeGroupResponse_Lag) Reset() {
 	*x = DescribeGroupResponse_Lag{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[89]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5115,7 +6415,7 @@ func (x *DescribeGroupResponse_Lag) String() string {
 func (*DescribeGroupResponse_Lag) ProtoMessage() {}
 
 func (x *DescribeGroupResponse_Lag) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[89]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5128,7 +6428,7 @@ func (x *DescribeGroupResponse_Lag) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeGroupResponse_Lag.ProtoReflect.Descriptor instead.
 func (*DescribeGroupResponse_Lag) Descriptor() ([]byte, []int) {
-	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{52, 0}
+	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{69, 0}
 }
 
 func (x *DescribeGroupResponse_Lag) GetTopic() string {
@@ -5479,7 +6779,121 @@ const file_streambus_v1_streambus_proto_rawDesc = "" +
 	"\x05state\x18\x01 \x01(\v2\x19.streambus.v1.StreamStateR\x05state\"C\n" +
 	"\x13DeleteStreamRequest\x12,\n" +
 	"\x04name\x18\x01 \x01(\v2\x18.streambus.v1.StreamNameR\x04name\"\x16\n" +
-	"\x14DeleteStreamResponse\"\xa0\x02\n" +
+	"\x14DeleteStreamResponse\"\xfd\x01\n" +
+	"\x10OpenQueueRequest\x12\x14\n" +
+	"\x05queue\x18\x01 \x01(\tR\x05queue\x12\x14\n" +
+	"\x05topic\x18\x02 \x01(\tR\x05topic\x12\x1e\n" +
+	"\n" +
+	"partitions\x18\x03 \x01(\rR\n" +
+	"partitions\x12\x16\n" +
+	"\x06worker\x18\x04 \x01(\bR\x06worker\x12H\n" +
+	"\bsettings\x18\x05 \x03(\v2,.streambus.v1.OpenQueueRequest.SettingsEntryR\bsettings\x1a;\n" +
+	"\rSettingsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xee\x01\n" +
+	"\x11OpenQueueResponse\x12I\n" +
+	"\bsettings\x18\x01 \x03(\v2-.streambus.v1.OpenQueueResponse.SettingsEntryR\bsettings\x12 \n" +
+	"\fmax_delay_ms\x18\x02 \x01(\x03R\n" +
+	"maxDelayMs\x12/\n" +
+	"\awarning\x18\x03 \x01(\v2\x15.streambus.v1.ProblemR\awarning\x1a;\n" +
+	"\rSettingsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xf6\x01\n" +
+	"\x0fTakeJobsRequest\x12\x14\n" +
+	"\x05queue\x18\x01 \x01(\tR\x05queue\x12\x14\n" +
+	"\x05topic\x18\x02 \x01(\tR\x05topic\x12\x16\n" +
+	"\x06worker\x18\x03 \x01(\tR\x06worker\x12\x19\n" +
+	"\bmax_jobs\x18\x04 \x01(\rR\amaxJobs\x12\x17\n" +
+	"\await_ms\x18\x05 \x01(\rR\x06waitMs\x12\x17\n" +
+	"\alock_ms\x18\x06 \x01(\rR\x06lockMs\x12\x16\n" +
+	"\x06number\x18\a \x01(\rR\x06number\x12:\n" +
+	"\vsettlements\x18\b \x03(\v2\x18.streambus.v1.SettlementR\vsettlements\"h\n" +
+	"\x10TakeJobsResponse\x12%\n" +
+	"\x04jobs\x18\x01 \x03(\v2\x11.streambus.v1.JobR\x04jobs\x12\x17\n" +
+	"\alock_ms\x18\x02 \x01(\rR\x06lockMs\x12\x14\n" +
+	"\x05stale\x18\x03 \x03(\tR\x05stale\"\x95\x01\n" +
+	"\x03Job\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1c\n" +
+	"\tpartition\x18\x02 \x01(\rR\tpartition\x12,\n" +
+	"\x06record\x18\x03 \x01(\v2\x14.streambus.v1.RecordR\x06record\x12\x18\n" +
+	"\aattempt\x18\x04 \x01(\rR\aattempt\x12\x18\n" +
+	"\areceipt\x18\x05 \x01(\tR\areceipt\"\x9b\x02\n" +
+	"\n" +
+	"Settlement\x12\x18\n" +
+	"\areceipt\x18\x01 \x01(\tR\areceipt\x12:\n" +
+	"\aoutcome\x18\x02 \x01(\x0e2 .streambus.v1.Settlement.OutcomeR\aoutcome\x12\x1e\n" +
+	"\bdelay_ms\x18\x03 \x01(\rH\x00R\adelayMs\x88\x01\x01\x12\x16\n" +
+	"\x06reason\x18\x04 \x01(\tR\x06reason\"r\n" +
+	"\aOutcome\x12\x17\n" +
+	"\x13OUTCOME_UNSPECIFIED\x10\x00\x12\x10\n" +
+	"\fOUTCOME_DONE\x10\x01\x12\x11\n" +
+	"\rOUTCOME_RETRY\x10\x02\x12\x12\n" +
+	"\x0eOUTCOME_REJECT\x10\x03\x12\x15\n" +
+	"\x11OUTCOME_GIVE_BACK\x10\x04B\v\n" +
+	"\t_delay_ms\"\xa9\x01\n" +
+	"\x11SettleJobsRequest\x12\x14\n" +
+	"\x05queue\x18\x01 \x01(\tR\x05queue\x12\x14\n" +
+	"\x05topic\x18\x02 \x01(\tR\x05topic\x12\x16\n" +
+	"\x06worker\x18\x03 \x01(\tR\x06worker\x12:\n" +
+	"\vsettlements\x18\x04 \x03(\v2\x18.streambus.v1.SettlementR\vsettlements\x12\x14\n" +
+	"\x05leave\x18\x05 \x01(\bR\x05leave\"*\n" +
+	"\x12SettleJobsResponse\x12\x14\n" +
+	"\x05stale\x18\x01 \x03(\tR\x05stale\"_\n" +
+	"\x10RenewJobsRequest\x12\x14\n" +
+	"\x05queue\x18\x01 \x01(\tR\x05queue\x12\x16\n" +
+	"\x06worker\x18\x02 \x01(\tR\x06worker\x12\x1d\n" +
+	"\n" +
+	"timeout_ms\x18\x03 \x01(\rR\ttimeoutMs\"'\n" +
+	"\x11RenewJobsResponse\x12\x12\n" +
+	"\x04jobs\x18\x01 \x01(\rR\x04jobs\"O\n" +
+	"\x11ExplainJobRequest\x12\x14\n" +
+	"\x05queue\x18\x01 \x01(\tR\x05queue\x12\x14\n" +
+	"\x05topic\x18\x02 \x01(\tR\x05topic\x12\x0e\n" +
+	"\x02id\x18\x03 \x01(\tR\x02id\"\xdc\x01\n" +
+	"\x12ExplainJobResponse\x12\x16\n" +
+	"\x06reason\x18\x01 \x01(\tR\x06reason\x12\x12\n" +
+	"\x04text\x18\x02 \x01(\tR\x04text\x12\x1a\n" +
+	"\battempts\x18\x03 \x01(\rR\battempts\x12\x18\n" +
+	"\x05at_ms\x18\x04 \x01(\x03H\x00R\x04atMs\x88\x01\x01\x12\x14\n" +
+	"\x05error\x18\x05 \x01(\tR\x05error\x12\x16\n" +
+	"\x06behind\x18\x06 \x01(\tR\x06behind\x12\x16\n" +
+	"\x06worker\x18\a \x01(\tR\x06worker\x12\x14\n" +
+	"\x05ahead\x18\b \x01(\x03R\x05aheadB\b\n" +
+	"\x06_at_ms\"\xd9\x03\n" +
+	"\fQueueSummary\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
+	"\x06topics\x18\x02 \x03(\tR\x06topics\x12*\n" +
+	"\x11dead_letter_topic\x18\x03 \x01(\tR\x0fdeadLetterTopic\x12\x18\n" +
+	"\aworkers\x18\x04 \x01(\rR\aworkers\x12\x18\n" +
+	"\awaiting\x18\x05 \x01(\x03R\awaiting\x12\x18\n" +
+	"\adelayed\x18\x06 \x01(\x03R\adelayed\x12\x18\n" +
+	"\arunning\x18\a \x01(\x03R\arunning\x12\x1a\n" +
+	"\bretrying\x18\b \x01(\x03R\bretrying\x12\x14\n" +
+	"\x05dying\x18\t \x01(\x03R\x05dying\x12\x12\n" +
+	"\x04done\x18\n" +
+	" \x01(\x03R\x04done\x12\x12\n" +
+	"\x04dead\x18\v \x01(\x03R\x04dead\x12\x18\n" +
+	"\adropped\x18\f \x01(\x03R\adropped\x12\x18\n" +
+	"\aexpired\x18\r \x01(\x03R\aexpired\x12\x1b\n" +
+	"\toldest_id\x18\x0e \x01(\tR\boldestId\x12(\n" +
+	"\x10oldest_waited_ms\x18\x0f \x01(\x03R\x0eoldestWaitedMs\x12\x1a\n" +
+	"\bestimate\x18\x10 \x01(\bR\bestimate\x12\x18\n" +
+	"\aproblem\x18\x11 \x01(\tR\aproblem\",\n" +
+	"\x14DescribeQueueRequest\x12\x14\n" +
+	"\x05queue\x18\x01 \x01(\tR\x05queue\"\xf5\x01\n" +
+	"\x15DescribeQueueResponse\x124\n" +
+	"\asummary\x18\x01 \x01(\v2\x1a.streambus.v1.QueueSummaryR\asummary\x12M\n" +
+	"\bsettings\x18\x02 \x03(\v21.streambus.v1.DescribeQueueResponse.SettingsEntryR\bsettings\x12\x1a\n" +
+	"\bwarnings\x18\x03 \x03(\tR\bwarnings\x1a;\n" +
+	"\rSettingsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"?\n" +
+	"\x11ListQueuesRequest\x12\x14\n" +
+	"\x05after\x18\x01 \x01(\tR\x05after\x12\x14\n" +
+	"\x05limit\x18\x02 \x01(\rR\x05limit\"\\\n" +
+	"\x12ListQueuesResponse\x122\n" +
+	"\x06queues\x18\x01 \x03(\v2\x1a.streambus.v1.QueueSummaryR\x06queues\x12\x12\n" +
+	"\x04next\x18\x02 \x01(\tR\x04next\"\xa0\x02\n" +
 	"\x12CreateTopicRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1e\n" +
 	"\n" +
@@ -5590,7 +7004,18 @@ const file_streambus_v1_streambus_proto_rawDesc = "" +
 	"\n" +
 	"ReadStream\x12\x1f.streambus.v1.ReadStreamRequest\x1a .streambus.v1.ReadStreamResponse0\x01\x12`\n" +
 	"\x0eDescribeStream\x12#.streambus.v1.DescribeStreamRequest\x1a$.streambus.v1.DescribeStreamResponse\"\x03\x90\x02\x01\x12U\n" +
-	"\fDeleteStream\x12!.streambus.v1.DeleteStreamRequest\x1a\".streambus.v1.DeleteStreamResponse2\x81\a\n" +
+	"\fDeleteStream\x12!.streambus.v1.DeleteStreamRequest\x1a\".streambus.v1.DeleteStreamResponse2\xd6\x04\n" +
+	"\fQueueService\x12Q\n" +
+	"\tOpenQueue\x12\x1e.streambus.v1.OpenQueueRequest\x1a\x1f.streambus.v1.OpenQueueResponse\"\x03\x90\x02\x02\x12I\n" +
+	"\bTakeJobs\x12\x1d.streambus.v1.TakeJobsRequest\x1a\x1e.streambus.v1.TakeJobsResponse\x12O\n" +
+	"\n" +
+	"SettleJobs\x12\x1f.streambus.v1.SettleJobsRequest\x1a .streambus.v1.SettleJobsResponse\x12L\n" +
+	"\tRenewJobs\x12\x1e.streambus.v1.RenewJobsRequest\x1a\x1f.streambus.v1.RenewJobsResponse\x12T\n" +
+	"\n" +
+	"ExplainJob\x12\x1f.streambus.v1.ExplainJobRequest\x1a .streambus.v1.ExplainJobResponse\"\x03\x90\x02\x01\x12]\n" +
+	"\rDescribeQueue\x12\".streambus.v1.DescribeQueueRequest\x1a#.streambus.v1.DescribeQueueResponse\"\x03\x90\x02\x01\x12T\n" +
+	"\n" +
+	"ListQueues\x12\x1f.streambus.v1.ListQueuesRequest\x1a .streambus.v1.ListQueuesResponse\"\x03\x90\x02\x012\x81\a\n" +
 	"\fAdminService\x12R\n" +
 	"\vCreateTopic\x12 .streambus.v1.CreateTopicRequest\x1a!.streambus.v1.CreateTopicResponse\x12O\n" +
 	"\n" +
@@ -5619,214 +7044,261 @@ func file_streambus_v1_streambus_proto_rawDescGZIP() []byte {
 	return file_streambus_v1_streambus_proto_rawDescData
 }
 
-var file_streambus_v1_streambus_proto_msgTypes = make([]protoimpl.MessageInfo, 90)
+var file_streambus_v1_streambus_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
+var file_streambus_v1_streambus_proto_msgTypes = make([]protoimpl.MessageInfo, 110)
 var file_streambus_v1_streambus_proto_goTypes = []any{
-	(*Record)(nil),                               // 0: streambus.v1.Record
-	(*Origin)(nil),                               // 1: streambus.v1.Origin
-	(*Header)(nil),                               // 2: streambus.v1.Header
-	(*Places)(nil),                               // 3: streambus.v1.Places
-	(*SendRequest)(nil),                          // 4: streambus.v1.SendRequest
-	(*SendResponse)(nil),                         // 5: streambus.v1.SendResponse
-	(*ProduceRequest)(nil),                       // 6: streambus.v1.ProduceRequest
-	(*ProduceResponse)(nil),                      // 7: streambus.v1.ProduceResponse
-	(*Start)(nil),                                // 8: streambus.v1.Start
-	(*Offsets)(nil),                              // 9: streambus.v1.Offsets
-	(*SubscribeRequest)(nil),                     // 10: streambus.v1.SubscribeRequest
-	(*SubscribeResponse)(nil),                    // 11: streambus.v1.SubscribeResponse
-	(*Delivery)(nil),                             // 12: streambus.v1.Delivery
-	(*ConsumeRequest)(nil),                       // 13: streambus.v1.ConsumeRequest
-	(*ConsumeResponse)(nil),                      // 14: streambus.v1.ConsumeResponse
-	(*Problem)(nil),                              // 15: streambus.v1.Problem
-	(*InitTransactionsRequest)(nil),              // 16: streambus.v1.InitTransactionsRequest
-	(*InitTransactionsResponse)(nil),             // 17: streambus.v1.InitTransactionsResponse
-	(*EndTransactionRequest)(nil),                // 18: streambus.v1.EndTransactionRequest
-	(*EndTransactionResponse)(nil),               // 19: streambus.v1.EndTransactionResponse
-	(*GetKeyRequest)(nil),                        // 20: streambus.v1.GetKeyRequest
-	(*GetKeyResponse)(nil),                       // 21: streambus.v1.GetKeyResponse
-	(*PutKeyRequest)(nil),                        // 22: streambus.v1.PutKeyRequest
-	(*PutKeyResponse)(nil),                       // 23: streambus.v1.PutKeyResponse
-	(*ListKeysRequest)(nil),                      // 24: streambus.v1.ListKeysRequest
-	(*ListKeysResponse)(nil),                     // 25: streambus.v1.ListKeysResponse
-	(*StreamName)(nil),                           // 26: streambus.v1.StreamName
-	(*StreamState)(nil),                          // 27: streambus.v1.StreamState
-	(*Lifetime)(nil),                             // 28: streambus.v1.Lifetime
-	(*CreateStreamRequest)(nil),                  // 29: streambus.v1.CreateStreamRequest
-	(*CreateStreamResponse)(nil),                 // 30: streambus.v1.CreateStreamResponse
-	(*AppendStreamRequest)(nil),                  // 31: streambus.v1.AppendStreamRequest
-	(*AppendStreamResponse)(nil),                 // 32: streambus.v1.AppendStreamResponse
-	(*ReadStreamRequest)(nil),                    // 33: streambus.v1.ReadStreamRequest
-	(*ReadStreamResponse)(nil),                   // 34: streambus.v1.ReadStreamResponse
-	(*DescribeStreamRequest)(nil),                // 35: streambus.v1.DescribeStreamRequest
-	(*DescribeStreamResponse)(nil),               // 36: streambus.v1.DescribeStreamResponse
-	(*DeleteStreamRequest)(nil),                  // 37: streambus.v1.DeleteStreamRequest
-	(*DeleteStreamResponse)(nil),                 // 38: streambus.v1.DeleteStreamResponse
-	(*CreateTopicRequest)(nil),                   // 39: streambus.v1.CreateTopicRequest
-	(*CreateTopicResponse)(nil),                  // 40: streambus.v1.CreateTopicResponse
-	(*AlterTopicRequest)(nil),                    // 41: streambus.v1.AlterTopicRequest
-	(*AlterTopicResponse)(nil),                   // 42: streambus.v1.AlterTopicResponse
-	(*DeleteTopicRequest)(nil),                   // 43: streambus.v1.DeleteTopicRequest
-	(*DeleteTopicResponse)(nil),                  // 44: streambus.v1.DeleteTopicResponse
-	(*DescribeTopicRequest)(nil),                 // 45: streambus.v1.DescribeTopicRequest
-	(*DescribeTopicResponse)(nil),                // 46: streambus.v1.DescribeTopicResponse
-	(*ListTopicsRequest)(nil),                    // 47: streambus.v1.ListTopicsRequest
-	(*ListTopicsResponse)(nil),                   // 48: streambus.v1.ListTopicsResponse
-	(*ListGroupsRequest)(nil),                    // 49: streambus.v1.ListGroupsRequest
-	(*ListGroupsResponse)(nil),                   // 50: streambus.v1.ListGroupsResponse
-	(*DescribeGroupRequest)(nil),                 // 51: streambus.v1.DescribeGroupRequest
-	(*DescribeGroupResponse)(nil),                // 52: streambus.v1.DescribeGroupResponse
-	(*ResetOffsetsRequest)(nil),                  // 53: streambus.v1.ResetOffsetsRequest
-	(*ResetOffsetsResponse)(nil),                 // 54: streambus.v1.ResetOffsetsResponse
-	(*DeleteGroupRequest)(nil),                   // 55: streambus.v1.DeleteGroupRequest
-	(*DeleteGroupResponse)(nil),                  // 56: streambus.v1.DeleteGroupResponse
-	(*DescribeClusterRequest)(nil),               // 57: streambus.v1.DescribeClusterRequest
-	(*DescribeClusterResponse)(nil),              // 58: streambus.v1.DescribeClusterResponse
-	(*ProduceRequest_Open)(nil),                  // 59: streambus.v1.ProduceRequest.Open
-	(*ProduceRequest_Append)(nil),                // 60: streambus.v1.ProduceRequest.Append
-	nil,                                          // 61: streambus.v1.ProduceRequest.Open.MarksEntry
-	nil,                                          // 62: streambus.v1.ProduceResponse.MarksEntry
-	(*ProduceResponse_Opened)(nil),               // 63: streambus.v1.ProduceResponse.Opened
-	(*ProduceResponse_Appended)(nil),             // 64: streambus.v1.ProduceResponse.Appended
-	(*ProduceResponse_Resend)(nil),               // 65: streambus.v1.ProduceResponse.Resend
-	(*ProduceResponse_Refusal)(nil),              // 66: streambus.v1.ProduceResponse.Refusal
-	nil,                                          // 67: streambus.v1.Offsets.NextEntry
-	nil,                                          // 68: streambus.v1.SubscribeRequest.EndsEntry
-	nil,                                          // 69: streambus.v1.SubscribeResponse.EndsEntry
-	(*ConsumeRequest_Join)(nil),                  // 70: streambus.v1.ConsumeRequest.Join
-	(*ConsumeRequest_Retry)(nil),                 // 71: streambus.v1.ConsumeRequest.Retry
-	(*ConsumeRequest_Finished)(nil),              // 72: streambus.v1.ConsumeRequest.Finished
-	(*ConsumeRequest_Ack)(nil),                   // 73: streambus.v1.ConsumeRequest.Ack
-	(*ConsumeRequest_Nack)(nil),                  // 74: streambus.v1.ConsumeRequest.Nack
-	(*ConsumeRequest_Release)(nil),               // 75: streambus.v1.ConsumeRequest.Release
-	(*ConsumeRequest_Heartbeat)(nil),             // 76: streambus.v1.ConsumeRequest.Heartbeat
-	(*ConsumeRequest_Enlist)(nil),                // 77: streambus.v1.ConsumeRequest.Enlist
-	(*ConsumeResponse_Joined)(nil),               // 78: streambus.v1.ConsumeResponse.Joined
-	(*ConsumeResponse_Lease)(nil),                // 79: streambus.v1.ConsumeResponse.Lease
-	(*ConsumeResponse_Revoke)(nil),               // 80: streambus.v1.ConsumeResponse.Revoke
-	(*ConsumeResponse_Assignment)(nil),           // 81: streambus.v1.ConsumeResponse.Assignment
-	(*ConsumeResponse_Enlisted)(nil),             // 82: streambus.v1.ConsumeResponse.Enlisted
-	(*ConsumeResponse_Assignment_Partition)(nil), // 83: streambus.v1.ConsumeResponse.Assignment.Partition
-	(*AppendStreamRequest_Writer)(nil),           // 84: streambus.v1.AppendStreamRequest.Writer
-	nil,                                          // 85: streambus.v1.CreateTopicRequest.ConfigsEntry
-	nil,                                          // 86: streambus.v1.AlterTopicRequest.ConfigsEntry
-	nil,                                          // 87: streambus.v1.DescribeTopicResponse.ConfigsEntry
-	(*DescribeTopicResponse_Partition)(nil),      // 88: streambus.v1.DescribeTopicResponse.Partition
-	(*DescribeGroupResponse_Lag)(nil),            // 89: streambus.v1.DescribeGroupResponse.Lag
+	(Settlement_Outcome)(0),                      // 0: streambus.v1.Settlement.Outcome
+	(*Record)(nil),                               // 1: streambus.v1.Record
+	(*Origin)(nil),                               // 2: streambus.v1.Origin
+	(*Header)(nil),                               // 3: streambus.v1.Header
+	(*Places)(nil),                               // 4: streambus.v1.Places
+	(*SendRequest)(nil),                          // 5: streambus.v1.SendRequest
+	(*SendResponse)(nil),                         // 6: streambus.v1.SendResponse
+	(*ProduceRequest)(nil),                       // 7: streambus.v1.ProduceRequest
+	(*ProduceResponse)(nil),                      // 8: streambus.v1.ProduceResponse
+	(*Start)(nil),                                // 9: streambus.v1.Start
+	(*Offsets)(nil),                              // 10: streambus.v1.Offsets
+	(*SubscribeRequest)(nil),                     // 11: streambus.v1.SubscribeRequest
+	(*SubscribeResponse)(nil),                    // 12: streambus.v1.SubscribeResponse
+	(*Delivery)(nil),                             // 13: streambus.v1.Delivery
+	(*ConsumeRequest)(nil),                       // 14: streambus.v1.ConsumeRequest
+	(*ConsumeResponse)(nil),                      // 15: streambus.v1.ConsumeResponse
+	(*Problem)(nil),                              // 16: streambus.v1.Problem
+	(*InitTransactionsRequest)(nil),              // 17: streambus.v1.InitTransactionsRequest
+	(*InitTransactionsResponse)(nil),             // 18: streambus.v1.InitTransactionsResponse
+	(*EndTransactionRequest)(nil),                // 19: streambus.v1.EndTransactionRequest
+	(*EndTransactionResponse)(nil),               // 20: streambus.v1.EndTransactionResponse
+	(*GetKeyRequest)(nil),                        // 21: streambus.v1.GetKeyRequest
+	(*GetKeyResponse)(nil),                       // 22: streambus.v1.GetKeyResponse
+	(*PutKeyRequest)(nil),                        // 23: streambus.v1.PutKeyRequest
+	(*PutKeyResponse)(nil),                       // 24: streambus.v1.PutKeyResponse
+	(*ListKeysRequest)(nil),                      // 25: streambus.v1.ListKeysRequest
+	(*ListKeysResponse)(nil),                     // 26: streambus.v1.ListKeysResponse
+	(*StreamName)(nil),                           // 27: streambus.v1.StreamName
+	(*StreamState)(nil),                          // 28: streambus.v1.StreamState
+	(*Lifetime)(nil),                             // 29: streambus.v1.Lifetime
+	(*CreateStreamRequest)(nil),                  // 30: streambus.v1.CreateStreamRequest
+	(*CreateStreamResponse)(nil),                 // 31: streambus.v1.CreateStreamResponse
+	(*AppendStreamRequest)(nil),                  // 32: streambus.v1.AppendStreamRequest
+	(*AppendStreamResponse)(nil),                 // 33: streambus.v1.AppendStreamResponse
+	(*ReadStreamRequest)(nil),                    // 34: streambus.v1.ReadStreamRequest
+	(*ReadStreamResponse)(nil),                   // 35: streambus.v1.ReadStreamResponse
+	(*DescribeStreamRequest)(nil),                // 36: streambus.v1.DescribeStreamRequest
+	(*DescribeStreamResponse)(nil),               // 37: streambus.v1.DescribeStreamResponse
+	(*DeleteStreamRequest)(nil),                  // 38: streambus.v1.DeleteStreamRequest
+	(*DeleteStreamResponse)(nil),                 // 39: streambus.v1.DeleteStreamResponse
+	(*OpenQueueRequest)(nil),                     // 40: streambus.v1.OpenQueueRequest
+	(*OpenQueueResponse)(nil),                    // 41: streambus.v1.OpenQueueResponse
+	(*TakeJobsRequest)(nil),                      // 42: streambus.v1.TakeJobsRequest
+	(*TakeJobsResponse)(nil),                     // 43: streambus.v1.TakeJobsResponse
+	(*Job)(nil),                                  // 44: streambus.v1.Job
+	(*Settlement)(nil),                           // 45: streambus.v1.Settlement
+	(*SettleJobsRequest)(nil),                    // 46: streambus.v1.SettleJobsRequest
+	(*SettleJobsResponse)(nil),                   // 47: streambus.v1.SettleJobsResponse
+	(*RenewJobsRequest)(nil),                     // 48: streambus.v1.RenewJobsRequest
+	(*RenewJobsResponse)(nil),                    // 49: streambus.v1.RenewJobsResponse
+	(*ExplainJobRequest)(nil),                    // 50: streambus.v1.ExplainJobRequest
+	(*ExplainJobResponse)(nil),                   // 51: streambus.v1.ExplainJobResponse
+	(*QueueSummary)(nil),                         // 52: streambus.v1.QueueSummary
+	(*DescribeQueueRequest)(nil),                 // 53: streambus.v1.DescribeQueueRequest
+	(*DescribeQueueResponse)(nil),                // 54: streambus.v1.DescribeQueueResponse
+	(*ListQueuesRequest)(nil),                    // 55: streambus.v1.ListQueuesRequest
+	(*ListQueuesResponse)(nil),                   // 56: streambus.v1.ListQueuesResponse
+	(*CreateTopicRequest)(nil),                   // 57: streambus.v1.CreateTopicRequest
+	(*CreateTopicResponse)(nil),                  // 58: streambus.v1.CreateTopicResponse
+	(*AlterTopicRequest)(nil),                    // 59: streambus.v1.AlterTopicRequest
+	(*AlterTopicResponse)(nil),                   // 60: streambus.v1.AlterTopicResponse
+	(*DeleteTopicRequest)(nil),                   // 61: streambus.v1.DeleteTopicRequest
+	(*DeleteTopicResponse)(nil),                  // 62: streambus.v1.DeleteTopicResponse
+	(*DescribeTopicRequest)(nil),                 // 63: streambus.v1.DescribeTopicRequest
+	(*DescribeTopicResponse)(nil),                // 64: streambus.v1.DescribeTopicResponse
+	(*ListTopicsRequest)(nil),                    // 65: streambus.v1.ListTopicsRequest
+	(*ListTopicsResponse)(nil),                   // 66: streambus.v1.ListTopicsResponse
+	(*ListGroupsRequest)(nil),                    // 67: streambus.v1.ListGroupsRequest
+	(*ListGroupsResponse)(nil),                   // 68: streambus.v1.ListGroupsResponse
+	(*DescribeGroupRequest)(nil),                 // 69: streambus.v1.DescribeGroupRequest
+	(*DescribeGroupResponse)(nil),                // 70: streambus.v1.DescribeGroupResponse
+	(*ResetOffsetsRequest)(nil),                  // 71: streambus.v1.ResetOffsetsRequest
+	(*ResetOffsetsResponse)(nil),                 // 72: streambus.v1.ResetOffsetsResponse
+	(*DeleteGroupRequest)(nil),                   // 73: streambus.v1.DeleteGroupRequest
+	(*DeleteGroupResponse)(nil),                  // 74: streambus.v1.DeleteGroupResponse
+	(*DescribeClusterRequest)(nil),               // 75: streambus.v1.DescribeClusterRequest
+	(*DescribeClusterResponse)(nil),              // 76: streambus.v1.DescribeClusterResponse
+	(*ProduceRequest_Open)(nil),                  // 77: streambus.v1.ProduceRequest.Open
+	(*ProduceRequest_Append)(nil),                // 78: streambus.v1.ProduceRequest.Append
+	nil,                                          // 79: streambus.v1.ProduceRequest.Open.MarksEntry
+	nil,                                          // 80: streambus.v1.ProduceResponse.MarksEntry
+	(*ProduceResponse_Opened)(nil),               // 81: streambus.v1.ProduceResponse.Opened
+	(*ProduceResponse_Appended)(nil),             // 82: streambus.v1.ProduceResponse.Appended
+	(*ProduceResponse_Resend)(nil),               // 83: streambus.v1.ProduceResponse.Resend
+	(*ProduceResponse_Refusal)(nil),              // 84: streambus.v1.ProduceResponse.Refusal
+	nil,                                          // 85: streambus.v1.Offsets.NextEntry
+	nil,                                          // 86: streambus.v1.SubscribeRequest.EndsEntry
+	nil,                                          // 87: streambus.v1.SubscribeResponse.EndsEntry
+	(*ConsumeRequest_Join)(nil),                  // 88: streambus.v1.ConsumeRequest.Join
+	(*ConsumeRequest_Retry)(nil),                 // 89: streambus.v1.ConsumeRequest.Retry
+	(*ConsumeRequest_Finished)(nil),              // 90: streambus.v1.ConsumeRequest.Finished
+	(*ConsumeRequest_Ack)(nil),                   // 91: streambus.v1.ConsumeRequest.Ack
+	(*ConsumeRequest_Nack)(nil),                  // 92: streambus.v1.ConsumeRequest.Nack
+	(*ConsumeRequest_Release)(nil),               // 93: streambus.v1.ConsumeRequest.Release
+	(*ConsumeRequest_Heartbeat)(nil),             // 94: streambus.v1.ConsumeRequest.Heartbeat
+	(*ConsumeRequest_Enlist)(nil),                // 95: streambus.v1.ConsumeRequest.Enlist
+	(*ConsumeResponse_Joined)(nil),               // 96: streambus.v1.ConsumeResponse.Joined
+	(*ConsumeResponse_Lease)(nil),                // 97: streambus.v1.ConsumeResponse.Lease
+	(*ConsumeResponse_Revoke)(nil),               // 98: streambus.v1.ConsumeResponse.Revoke
+	(*ConsumeResponse_Assignment)(nil),           // 99: streambus.v1.ConsumeResponse.Assignment
+	(*ConsumeResponse_Enlisted)(nil),             // 100: streambus.v1.ConsumeResponse.Enlisted
+	(*ConsumeResponse_Assignment_Partition)(nil), // 101: streambus.v1.ConsumeResponse.Assignment.Partition
+	(*AppendStreamRequest_Writer)(nil),           // 102: streambus.v1.AppendStreamRequest.Writer
+	nil,                                          // 103: streambus.v1.OpenQueueRequest.SettingsEntry
+	nil,                                          // 104: streambus.v1.OpenQueueResponse.SettingsEntry
+	nil,                                          // 105: streambus.v1.DescribeQueueResponse.SettingsEntry
+	nil,                                          // 106: streambus.v1.CreateTopicRequest.ConfigsEntry
+	nil,                                          // 107: streambus.v1.AlterTopicRequest.ConfigsEntry
+	nil,                                          // 108: streambus.v1.DescribeTopicResponse.ConfigsEntry
+	(*DescribeTopicResponse_Partition)(nil),      // 109: streambus.v1.DescribeTopicResponse.Partition
+	(*DescribeGroupResponse_Lag)(nil),            // 110: streambus.v1.DescribeGroupResponse.Lag
 }
 var file_streambus_v1_streambus_proto_depIdxs = []int32{
-	2,  // 0: streambus.v1.Record.headers:type_name -> streambus.v1.Header
-	1,  // 1: streambus.v1.Record.origin:type_name -> streambus.v1.Origin
-	0,  // 2: streambus.v1.SendRequest.records:type_name -> streambus.v1.Record
-	3,  // 3: streambus.v1.SendResponse.places:type_name -> streambus.v1.Places
-	59, // 4: streambus.v1.ProduceRequest.open:type_name -> streambus.v1.ProduceRequest.Open
-	60, // 5: streambus.v1.ProduceRequest.append:type_name -> streambus.v1.ProduceRequest.Append
-	63, // 6: streambus.v1.ProduceResponse.opened:type_name -> streambus.v1.ProduceResponse.Opened
-	64, // 7: streambus.v1.ProduceResponse.appended:type_name -> streambus.v1.ProduceResponse.Appended
-	65, // 8: streambus.v1.ProduceResponse.resend:type_name -> streambus.v1.ProduceResponse.Resend
-	62, // 9: streambus.v1.ProduceResponse.marks:type_name -> streambus.v1.ProduceResponse.MarksEntry
-	9,  // 10: streambus.v1.Start.offsets:type_name -> streambus.v1.Offsets
-	67, // 11: streambus.v1.Offsets.next:type_name -> streambus.v1.Offsets.NextEntry
-	8,  // 12: streambus.v1.SubscribeRequest.start:type_name -> streambus.v1.Start
-	68, // 13: streambus.v1.SubscribeRequest.ends:type_name -> streambus.v1.SubscribeRequest.EndsEntry
-	9,  // 14: streambus.v1.SubscribeResponse.started:type_name -> streambus.v1.Offsets
-	12, // 15: streambus.v1.SubscribeResponse.delivery:type_name -> streambus.v1.Delivery
-	69, // 16: streambus.v1.SubscribeResponse.ends:type_name -> streambus.v1.SubscribeResponse.EndsEntry
-	0,  // 17: streambus.v1.Delivery.records:type_name -> streambus.v1.Record
-	70, // 18: streambus.v1.ConsumeRequest.join:type_name -> streambus.v1.ConsumeRequest.Join
-	73, // 19: streambus.v1.ConsumeRequest.ack:type_name -> streambus.v1.ConsumeRequest.Ack
-	74, // 20: streambus.v1.ConsumeRequest.nack:type_name -> streambus.v1.ConsumeRequest.Nack
-	75, // 21: streambus.v1.ConsumeRequest.release:type_name -> streambus.v1.ConsumeRequest.Release
-	76, // 22: streambus.v1.ConsumeRequest.heartbeat:type_name -> streambus.v1.ConsumeRequest.Heartbeat
-	77, // 23: streambus.v1.ConsumeRequest.enlist:type_name -> streambus.v1.ConsumeRequest.Enlist
-	78, // 24: streambus.v1.ConsumeResponse.joined:type_name -> streambus.v1.ConsumeResponse.Joined
-	79, // 25: streambus.v1.ConsumeResponse.lease:type_name -> streambus.v1.ConsumeResponse.Lease
-	12, // 26: streambus.v1.ConsumeResponse.delivery:type_name -> streambus.v1.Delivery
-	80, // 27: streambus.v1.ConsumeResponse.revoke:type_name -> streambus.v1.ConsumeResponse.Revoke
-	82, // 28: streambus.v1.ConsumeResponse.enlisted:type_name -> streambus.v1.ConsumeResponse.Enlisted
-	15, // 29: streambus.v1.ConsumeResponse.warning:type_name -> streambus.v1.Problem
-	81, // 30: streambus.v1.ConsumeResponse.assignment:type_name -> streambus.v1.ConsumeResponse.Assignment
-	0,  // 31: streambus.v1.GetKeyResponse.record:type_name -> streambus.v1.Record
-	0,  // 32: streambus.v1.PutKeyRequest.record:type_name -> streambus.v1.Record
-	0,  // 33: streambus.v1.ListKeysResponse.records:type_name -> streambus.v1.Record
-	28, // 34: streambus.v1.StreamState.lifetime:type_name -> streambus.v1.Lifetime
-	26, // 35: streambus.v1.CreateStreamRequest.name:type_name -> streambus.v1.StreamName
-	28, // 36: streambus.v1.CreateStreamRequest.lifetime:type_name -> streambus.v1.Lifetime
-	27, // 37: streambus.v1.CreateStreamResponse.state:type_name -> streambus.v1.StreamState
-	26, // 38: streambus.v1.AppendStreamRequest.name:type_name -> streambus.v1.StreamName
-	84, // 39: streambus.v1.AppendStreamRequest.writer:type_name -> streambus.v1.AppendStreamRequest.Writer
-	27, // 40: streambus.v1.AppendStreamResponse.state:type_name -> streambus.v1.StreamState
-	26, // 41: streambus.v1.ReadStreamRequest.name:type_name -> streambus.v1.StreamName
-	26, // 42: streambus.v1.DescribeStreamRequest.name:type_name -> streambus.v1.StreamName
-	27, // 43: streambus.v1.DescribeStreamResponse.state:type_name -> streambus.v1.StreamState
-	26, // 44: streambus.v1.DeleteStreamRequest.name:type_name -> streambus.v1.StreamName
-	85, // 45: streambus.v1.CreateTopicRequest.configs:type_name -> streambus.v1.CreateTopicRequest.ConfigsEntry
-	86, // 46: streambus.v1.AlterTopicRequest.configs:type_name -> streambus.v1.AlterTopicRequest.ConfigsEntry
-	87, // 47: streambus.v1.DescribeTopicResponse.configs:type_name -> streambus.v1.DescribeTopicResponse.ConfigsEntry
-	88, // 48: streambus.v1.DescribeTopicResponse.partitions:type_name -> streambus.v1.DescribeTopicResponse.Partition
-	89, // 49: streambus.v1.DescribeGroupResponse.partitions:type_name -> streambus.v1.DescribeGroupResponse.Lag
-	8,  // 50: streambus.v1.ResetOffsetsRequest.to:type_name -> streambus.v1.Start
-	9,  // 51: streambus.v1.ResetOffsetsResponse.offsets:type_name -> streambus.v1.Offsets
-	61, // 52: streambus.v1.ProduceRequest.Open.marks:type_name -> streambus.v1.ProduceRequest.Open.MarksEntry
-	0,  // 53: streambus.v1.ProduceRequest.Append.records:type_name -> streambus.v1.Record
-	3,  // 54: streambus.v1.ProduceResponse.Appended.places:type_name -> streambus.v1.Places
-	66, // 55: streambus.v1.ProduceResponse.Resend.refusals:type_name -> streambus.v1.ProduceResponse.Refusal
-	15, // 56: streambus.v1.ProduceResponse.Refusal.problem:type_name -> streambus.v1.Problem
-	71, // 57: streambus.v1.ConsumeRequest.Join.retry:type_name -> streambus.v1.ConsumeRequest.Retry
-	72, // 58: streambus.v1.ConsumeRequest.Join.finished:type_name -> streambus.v1.ConsumeRequest.Finished
-	83, // 59: streambus.v1.ConsumeResponse.Assignment.partitions:type_name -> streambus.v1.ConsumeResponse.Assignment.Partition
-	15, // 60: streambus.v1.ConsumeResponse.Enlisted.problem:type_name -> streambus.v1.Problem
-	4,  // 61: streambus.v1.RecordService.Send:input_type -> streambus.v1.SendRequest
-	6,  // 62: streambus.v1.RecordService.Produce:input_type -> streambus.v1.ProduceRequest
-	10, // 63: streambus.v1.RecordService.Subscribe:input_type -> streambus.v1.SubscribeRequest
-	13, // 64: streambus.v1.RecordService.Consume:input_type -> streambus.v1.ConsumeRequest
-	16, // 65: streambus.v1.TransactionService.InitTransactions:input_type -> streambus.v1.InitTransactionsRequest
-	18, // 66: streambus.v1.TransactionService.EndTransaction:input_type -> streambus.v1.EndTransactionRequest
-	20, // 67: streambus.v1.KeyService.GetKey:input_type -> streambus.v1.GetKeyRequest
-	22, // 68: streambus.v1.KeyService.PutKey:input_type -> streambus.v1.PutKeyRequest
-	24, // 69: streambus.v1.KeyService.ListKeys:input_type -> streambus.v1.ListKeysRequest
-	29, // 70: streambus.v1.StreamService.CreateStream:input_type -> streambus.v1.CreateStreamRequest
-	31, // 71: streambus.v1.StreamService.AppendStream:input_type -> streambus.v1.AppendStreamRequest
-	33, // 72: streambus.v1.StreamService.ReadStream:input_type -> streambus.v1.ReadStreamRequest
-	35, // 73: streambus.v1.StreamService.DescribeStream:input_type -> streambus.v1.DescribeStreamRequest
-	37, // 74: streambus.v1.StreamService.DeleteStream:input_type -> streambus.v1.DeleteStreamRequest
-	39, // 75: streambus.v1.AdminService.CreateTopic:input_type -> streambus.v1.CreateTopicRequest
-	41, // 76: streambus.v1.AdminService.AlterTopic:input_type -> streambus.v1.AlterTopicRequest
-	43, // 77: streambus.v1.AdminService.DeleteTopic:input_type -> streambus.v1.DeleteTopicRequest
-	45, // 78: streambus.v1.AdminService.DescribeTopic:input_type -> streambus.v1.DescribeTopicRequest
-	47, // 79: streambus.v1.AdminService.ListTopics:input_type -> streambus.v1.ListTopicsRequest
-	49, // 80: streambus.v1.AdminService.ListGroups:input_type -> streambus.v1.ListGroupsRequest
-	51, // 81: streambus.v1.AdminService.DescribeGroup:input_type -> streambus.v1.DescribeGroupRequest
-	53, // 82: streambus.v1.AdminService.ResetOffsets:input_type -> streambus.v1.ResetOffsetsRequest
-	55, // 83: streambus.v1.AdminService.DeleteGroup:input_type -> streambus.v1.DeleteGroupRequest
-	57, // 84: streambus.v1.AdminService.DescribeCluster:input_type -> streambus.v1.DescribeClusterRequest
-	5,  // 85: streambus.v1.RecordService.Send:output_type -> streambus.v1.SendResponse
-	7,  // 86: streambus.v1.RecordService.Produce:output_type -> streambus.v1.ProduceResponse
-	11, // 87: streambus.v1.RecordService.Subscribe:output_type -> streambus.v1.SubscribeResponse
-	14, // 88: streambus.v1.RecordService.Consume:output_type -> streambus.v1.ConsumeResponse
-	17, // 89: streambus.v1.TransactionService.InitTransactions:output_type -> streambus.v1.InitTransactionsResponse
-	19, // 90: streambus.v1.TransactionService.EndTransaction:output_type -> streambus.v1.EndTransactionResponse
-	21, // 91: streambus.v1.KeyService.GetKey:output_type -> streambus.v1.GetKeyResponse
-	23, // 92: streambus.v1.KeyService.PutKey:output_type -> streambus.v1.PutKeyResponse
-	25, // 93: streambus.v1.KeyService.ListKeys:output_type -> streambus.v1.ListKeysResponse
-	30, // 94: streambus.v1.StreamService.CreateStream:output_type -> streambus.v1.CreateStreamResponse
-	32, // 95: streambus.v1.StreamService.AppendStream:output_type -> streambus.v1.AppendStreamResponse
-	34, // 96: streambus.v1.StreamService.ReadStream:output_type -> streambus.v1.ReadStreamResponse
-	36, // 97: streambus.v1.StreamService.DescribeStream:output_type -> streambus.v1.DescribeStreamResponse
-	38, // 98: streambus.v1.StreamService.DeleteStream:output_type -> streambus.v1.DeleteStreamResponse
-	40, // 99: streambus.v1.AdminService.CreateTopic:output_type -> streambus.v1.CreateTopicResponse
-	42, // 100: streambus.v1.AdminService.AlterTopic:output_type -> streambus.v1.AlterTopicResponse
-	44, // 101: streambus.v1.AdminService.DeleteTopic:output_type -> streambus.v1.DeleteTopicResponse
-	46, // 102: streambus.v1.AdminService.DescribeTopic:output_type -> streambus.v1.DescribeTopicResponse
-	48, // 103: streambus.v1.AdminService.ListTopics:output_type -> streambus.v1.ListTopicsResponse
-	50, // 104: streambus.v1.AdminService.ListGroups:output_type -> streambus.v1.ListGroupsResponse
-	52, // 105: streambus.v1.AdminService.DescribeGroup:output_type -> streambus.v1.DescribeGroupResponse
-	54, // 106: streambus.v1.AdminService.ResetOffsets:output_type -> streambus.v1.ResetOffsetsResponse
-	56, // 107: streambus.v1.AdminService.DeleteGroup:output_type -> streambus.v1.DeleteGroupResponse
-	58, // 108: streambus.v1.AdminService.DescribeCluster:output_type -> streambus.v1.DescribeClusterResponse
-	85, // [85:109] is the sub-list for method output_type
-	61, // [61:85] is the sub-list for method input_type
-	61, // [61:61] is the sub-list for extension type_name
-	61, // [61:61] is the sub-list for extension extendee
-	0,  // [0:61] is the sub-list for field type_name
+	3,   // 0: streambus.v1.Record.headers:type_name -> streambus.v1.Header
+	2,   // 1: streambus.v1.Record.origin:type_name -> streambus.v1.Origin
+	1,   // 2: streambus.v1.SendRequest.records:type_name -> streambus.v1.Record
+	4,   // 3: streambus.v1.SendResponse.places:type_name -> streambus.v1.Places
+	77,  // 4: streambus.v1.ProduceRequest.open:type_name -> streambus.v1.ProduceRequest.Open
+	78,  // 5: streambus.v1.ProduceRequest.append:type_name -> streambus.v1.ProduceRequest.Append
+	81,  // 6: streambus.v1.ProduceResponse.opened:type_name -> streambus.v1.ProduceResponse.Opened
+	82,  // 7: streambus.v1.ProduceResponse.appended:type_name -> streambus.v1.ProduceResponse.Appended
+	83,  // 8: streambus.v1.ProduceResponse.resend:type_name -> streambus.v1.ProduceResponse.Resend
+	80,  // 9: streambus.v1.ProduceResponse.marks:type_name -> streambus.v1.ProduceResponse.MarksEntry
+	10,  // 10: streambus.v1.Start.offsets:type_name -> streambus.v1.Offsets
+	85,  // 11: streambus.v1.Offsets.next:type_name -> streambus.v1.Offsets.NextEntry
+	9,   // 12: streambus.v1.SubscribeRequest.start:type_name -> streambus.v1.Start
+	86,  // 13: streambus.v1.SubscribeRequest.ends:type_name -> streambus.v1.SubscribeRequest.EndsEntry
+	10,  // 14: streambus.v1.SubscribeResponse.started:type_name -> streambus.v1.Offsets
+	13,  // 15: streambus.v1.SubscribeResponse.delivery:type_name -> streambus.v1.Delivery
+	87,  // 16: streambus.v1.SubscribeResponse.ends:type_name -> streambus.v1.SubscribeResponse.EndsEntry
+	1,   // 17: streambus.v1.Delivery.records:type_name -> streambus.v1.Record
+	88,  // 18: streambus.v1.ConsumeRequest.join:type_name -> streambus.v1.ConsumeRequest.Join
+	91,  // 19: streambus.v1.ConsumeRequest.ack:type_name -> streambus.v1.ConsumeRequest.Ack
+	92,  // 20: streambus.v1.ConsumeRequest.nack:type_name -> streambus.v1.ConsumeRequest.Nack
+	93,  // 21: streambus.v1.ConsumeRequest.release:type_name -> streambus.v1.ConsumeRequest.Release
+	94,  // 22: streambus.v1.ConsumeRequest.heartbeat:type_name -> streambus.v1.ConsumeRequest.Heartbeat
+	95,  // 23: streambus.v1.ConsumeRequest.enlist:type_name -> streambus.v1.ConsumeRequest.Enlist
+	96,  // 24: streambus.v1.ConsumeResponse.joined:type_name -> streambus.v1.ConsumeResponse.Joined
+	97,  // 25: streambus.v1.ConsumeResponse.lease:type_name -> streambus.v1.ConsumeResponse.Lease
+	13,  // 26: streambus.v1.ConsumeResponse.delivery:type_name -> streambus.v1.Delivery
+	98,  // 27: streambus.v1.ConsumeResponse.revoke:type_name -> streambus.v1.ConsumeResponse.Revoke
+	100, // 28: streambus.v1.ConsumeResponse.enlisted:type_name -> streambus.v1.ConsumeResponse.Enlisted
+	16,  // 29: streambus.v1.ConsumeResponse.warning:type_name -> streambus.v1.Problem
+	99,  // 30: streambus.v1.ConsumeResponse.assignment:type_name -> streambus.v1.ConsumeResponse.Assignment
+	1,   // 31: streambus.v1.GetKeyResponse.record:type_name -> streambus.v1.Record
+	1,   // 32: streambus.v1.PutKeyRequest.record:type_name -> streambus.v1.Record
+	1,   // 33: streambus.v1.ListKeysResponse.records:type_name -> streambus.v1.Record
+	29,  // 34: streambus.v1.StreamState.lifetime:type_name -> streambus.v1.Lifetime
+	27,  // 35: streambus.v1.CreateStreamRequest.name:type_name -> streambus.v1.StreamName
+	29,  // 36: streambus.v1.CreateStreamRequest.lifetime:type_name -> streambus.v1.Lifetime
+	28,  // 37: streambus.v1.CreateStreamResponse.state:type_name -> streambus.v1.StreamState
+	27,  // 38: streambus.v1.AppendStreamRequest.name:type_name -> streambus.v1.StreamName
+	102, // 39: streambus.v1.AppendStreamRequest.writer:type_name -> streambus.v1.AppendStreamRequest.Writer
+	28,  // 40: streambus.v1.AppendStreamResponse.state:type_name -> streambus.v1.StreamState
+	27,  // 41: streambus.v1.ReadStreamRequest.name:type_name -> streambus.v1.StreamName
+	27,  // 42: streambus.v1.DescribeStreamRequest.name:type_name -> streambus.v1.StreamName
+	28,  // 43: streambus.v1.DescribeStreamResponse.state:type_name -> streambus.v1.StreamState
+	27,  // 44: streambus.v1.DeleteStreamRequest.name:type_name -> streambus.v1.StreamName
+	103, // 45: streambus.v1.OpenQueueRequest.settings:type_name -> streambus.v1.OpenQueueRequest.SettingsEntry
+	104, // 46: streambus.v1.OpenQueueResponse.settings:type_name -> streambus.v1.OpenQueueResponse.SettingsEntry
+	16,  // 47: streambus.v1.OpenQueueResponse.warning:type_name -> streambus.v1.Problem
+	45,  // 48: streambus.v1.TakeJobsRequest.settlements:type_name -> streambus.v1.Settlement
+	44,  // 49: streambus.v1.TakeJobsResponse.jobs:type_name -> streambus.v1.Job
+	1,   // 50: streambus.v1.Job.record:type_name -> streambus.v1.Record
+	0,   // 51: streambus.v1.Settlement.outcome:type_name -> streambus.v1.Settlement.Outcome
+	45,  // 52: streambus.v1.SettleJobsRequest.settlements:type_name -> streambus.v1.Settlement
+	52,  // 53: streambus.v1.DescribeQueueResponse.summary:type_name -> streambus.v1.QueueSummary
+	105, // 54: streambus.v1.DescribeQueueResponse.settings:type_name -> streambus.v1.DescribeQueueResponse.SettingsEntry
+	52,  // 55: streambus.v1.ListQueuesResponse.queues:type_name -> streambus.v1.QueueSummary
+	106, // 56: streambus.v1.CreateTopicRequest.configs:type_name -> streambus.v1.CreateTopicRequest.ConfigsEntry
+	107, // 57: streambus.v1.AlterTopicRequest.configs:type_name -> streambus.v1.AlterTopicRequest.ConfigsEntry
+	108, // 58: streambus.v1.DescribeTopicResponse.configs:type_name -> streambus.v1.DescribeTopicResponse.ConfigsEntry
+	109, // 59: streambus.v1.DescribeTopicResponse.partitions:type_name -> streambus.v1.DescribeTopicResponse.Partition
+	110, // 60: streambus.v1.DescribeGroupResponse.partitions:type_name -> streambus.v1.DescribeGroupResponse.Lag
+	9,   // 61: streambus.v1.ResetOffsetsRequest.to:type_name -> streambus.v1.Start
+	10,  // 62: streambus.v1.ResetOffsetsResponse.offsets:type_name -> streambus.v1.Offsets
+	79,  // 63: streambus.v1.ProduceRequest.Open.marks:type_name -> streambus.v1.ProduceRequest.Open.MarksEntry
+	1,   // 64: streambus.v1.ProduceRequest.Append.records:type_name -> streambus.v1.Record
+	4,   // 65: streambus.v1.ProduceResponse.Appended.places:type_name -> streambus.v1.Places
+	84,  // 66: streambus.v1.ProduceResponse.Resend.refusals:type_name -> streambus.v1.ProduceResponse.Refusal
+	16,  // 67: streambus.v1.ProduceResponse.Refusal.problem:type_name -> streambus.v1.Problem
+	89,  // 68: streambus.v1.ConsumeRequest.Join.retry:type_name -> streambus.v1.ConsumeRequest.Retry
+	90,  // 69: streambus.v1.ConsumeRequest.Join.finished:type_name -> streambus.v1.ConsumeRequest.Finished
+	101, // 70: streambus.v1.ConsumeResponse.Assignment.partitions:type_name -> streambus.v1.ConsumeResponse.Assignment.Partition
+	16,  // 71: streambus.v1.ConsumeResponse.Enlisted.problem:type_name -> streambus.v1.Problem
+	5,   // 72: streambus.v1.RecordService.Send:input_type -> streambus.v1.SendRequest
+	7,   // 73: streambus.v1.RecordService.Produce:input_type -> streambus.v1.ProduceRequest
+	11,  // 74: streambus.v1.RecordService.Subscribe:input_type -> streambus.v1.SubscribeRequest
+	14,  // 75: streambus.v1.RecordService.Consume:input_type -> streambus.v1.ConsumeRequest
+	17,  // 76: streambus.v1.TransactionService.InitTransactions:input_type -> streambus.v1.InitTransactionsRequest
+	19,  // 77: streambus.v1.TransactionService.EndTransaction:input_type -> streambus.v1.EndTransactionRequest
+	21,  // 78: streambus.v1.KeyService.GetKey:input_type -> streambus.v1.GetKeyRequest
+	23,  // 79: streambus.v1.KeyService.PutKey:input_type -> streambus.v1.PutKeyRequest
+	25,  // 80: streambus.v1.KeyService.ListKeys:input_type -> streambus.v1.ListKeysRequest
+	30,  // 81: streambus.v1.StreamService.CreateStream:input_type -> streambus.v1.CreateStreamRequest
+	32,  // 82: streambus.v1.StreamService.AppendStream:input_type -> streambus.v1.AppendStreamRequest
+	34,  // 83: streambus.v1.StreamService.ReadStream:input_type -> streambus.v1.ReadStreamRequest
+	36,  // 84: streambus.v1.StreamService.DescribeStream:input_type -> streambus.v1.DescribeStreamRequest
+	38,  // 85: streambus.v1.StreamService.DeleteStream:input_type -> streambus.v1.DeleteStreamRequest
+	40,  // 86: streambus.v1.QueueService.OpenQueue:input_type -> streambus.v1.OpenQueueRequest
+	42,  // 87: streambus.v1.QueueService.TakeJobs:input_type -> streambus.v1.TakeJobsRequest
+	46,  // 88: streambus.v1.QueueService.SettleJobs:input_type -> streambus.v1.SettleJobsRequest
+	48,  // 89: streambus.v1.QueueService.RenewJobs:input_type -> streambus.v1.RenewJobsRequest
+	50,  // 90: streambus.v1.QueueService.ExplainJob:input_type -> streambus.v1.ExplainJobRequest
+	53,  // 91: streambus.v1.QueueService.DescribeQueue:input_type -> streambus.v1.DescribeQueueRequest
+	55,  // 92: streambus.v1.QueueService.ListQueues:input_type -> streambus.v1.ListQueuesRequest
+	57,  // 93: streambus.v1.AdminService.CreateTopic:input_type -> streambus.v1.CreateTopicRequest
+	59,  // 94: streambus.v1.AdminService.AlterTopic:input_type -> streambus.v1.AlterTopicRequest
+	61,  // 95: streambus.v1.AdminService.DeleteTopic:input_type -> streambus.v1.DeleteTopicRequest
+	63,  // 96: streambus.v1.AdminService.DescribeTopic:input_type -> streambus.v1.DescribeTopicRequest
+	65,  // 97: streambus.v1.AdminService.ListTopics:input_type -> streambus.v1.ListTopicsRequest
+	67,  // 98: streambus.v1.AdminService.ListGroups:input_type -> streambus.v1.ListGroupsRequest
+	69,  // 99: streambus.v1.AdminService.DescribeGroup:input_type -> streambus.v1.DescribeGroupRequest
+	71,  // 100: streambus.v1.AdminService.ResetOffsets:input_type -> streambus.v1.ResetOffsetsRequest
+	73,  // 101: streambus.v1.AdminService.DeleteGroup:input_type -> streambus.v1.DeleteGroupRequest
+	75,  // 102: streambus.v1.AdminService.DescribeCluster:input_type -> streambus.v1.DescribeClusterRequest
+	6,   // 103: streambus.v1.RecordService.Send:output_type -> streambus.v1.SendResponse
+	8,   // 104: streambus.v1.RecordService.Produce:output_type -> streambus.v1.ProduceResponse
+	12,  // 105: streambus.v1.RecordService.Subscribe:output_type -> streambus.v1.SubscribeResponse
+	15,  // 106: streambus.v1.RecordService.Consume:output_type -> streambus.v1.ConsumeResponse
+	18,  // 107: streambus.v1.TransactionService.InitTransactions:output_type -> streambus.v1.InitTransactionsResponse
+	20,  // 108: streambus.v1.TransactionService.EndTransaction:output_type -> streambus.v1.EndTransactionResponse
+	22,  // 109: streambus.v1.KeyService.GetKey:output_type -> streambus.v1.GetKeyResponse
+	24,  // 110: streambus.v1.KeyService.PutKey:output_type -> streambus.v1.PutKeyResponse
+	26,  // 111: streambus.v1.KeyService.ListKeys:output_type -> streambus.v1.ListKeysResponse
+	31,  // 112: streambus.v1.StreamService.CreateStream:output_type -> streambus.v1.CreateStreamResponse
+	33,  // 113: streambus.v1.StreamService.AppendStream:output_type -> streambus.v1.AppendStreamResponse
+	35,  // 114: streambus.v1.StreamService.ReadStream:output_type -> streambus.v1.ReadStreamResponse
+	37,  // 115: streambus.v1.StreamService.DescribeStream:output_type -> streambus.v1.DescribeStreamResponse
+	39,  // 116: streambus.v1.StreamService.DeleteStream:output_type -> streambus.v1.DeleteStreamResponse
+	41,  // 117: streambus.v1.QueueService.OpenQueue:output_type -> streambus.v1.OpenQueueResponse
+	43,  // 118: streambus.v1.QueueService.TakeJobs:output_type -> streambus.v1.TakeJobsResponse
+	47,  // 119: streambus.v1.QueueService.SettleJobs:output_type -> streambus.v1.SettleJobsResponse
+	49,  // 120: streambus.v1.QueueService.RenewJobs:output_type -> streambus.v1.RenewJobsResponse
+	51,  // 121: streambus.v1.QueueService.ExplainJob:output_type -> streambus.v1.ExplainJobResponse
+	54,  // 122: streambus.v1.QueueService.DescribeQueue:output_type -> streambus.v1.DescribeQueueResponse
+	56,  // 123: streambus.v1.QueueService.ListQueues:output_type -> streambus.v1.ListQueuesResponse
+	58,  // 124: streambus.v1.AdminService.CreateTopic:output_type -> streambus.v1.CreateTopicResponse
+	60,  // 125: streambus.v1.AdminService.AlterTopic:output_type -> streambus.v1.AlterTopicResponse
+	62,  // 126: streambus.v1.AdminService.DeleteTopic:output_type -> streambus.v1.DeleteTopicResponse
+	64,  // 127: streambus.v1.AdminService.DescribeTopic:output_type -> streambus.v1.DescribeTopicResponse
+	66,  // 128: streambus.v1.AdminService.ListTopics:output_type -> streambus.v1.ListTopicsResponse
+	68,  // 129: streambus.v1.AdminService.ListGroups:output_type -> streambus.v1.ListGroupsResponse
+	70,  // 130: streambus.v1.AdminService.DescribeGroup:output_type -> streambus.v1.DescribeGroupResponse
+	72,  // 131: streambus.v1.AdminService.ResetOffsets:output_type -> streambus.v1.ResetOffsetsResponse
+	74,  // 132: streambus.v1.AdminService.DeleteGroup:output_type -> streambus.v1.DeleteGroupResponse
+	76,  // 133: streambus.v1.AdminService.DescribeCluster:output_type -> streambus.v1.DescribeClusterResponse
+	103, // [103:134] is the sub-list for method output_type
+	72,  // [72:103] is the sub-list for method input_type
+	72,  // [72:72] is the sub-list for extension type_name
+	72,  // [72:72] is the sub-list for extension extendee
+	0,   // [0:72] is the sub-list for field type_name
 }
 
 func init() { file_streambus_v1_streambus_proto_init() }
@@ -5878,19 +7350,22 @@ func file_streambus_v1_streambus_proto_init() {
 		(*Lifetime_TtlSeconds)(nil),
 		(*Lifetime_ExpiresAtMs)(nil),
 	}
-	file_streambus_v1_streambus_proto_msgTypes[89].OneofWrappers = []any{}
+	file_streambus_v1_streambus_proto_msgTypes[44].OneofWrappers = []any{}
+	file_streambus_v1_streambus_proto_msgTypes[50].OneofWrappers = []any{}
+	file_streambus_v1_streambus_proto_msgTypes[109].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_streambus_v1_streambus_proto_rawDesc), len(file_streambus_v1_streambus_proto_rawDesc)),
-			NumEnums:      0,
-			NumMessages:   90,
+			NumEnums:      1,
+			NumMessages:   110,
 			NumExtensions: 0,
-			NumServices:   5,
+			NumServices:   6,
 		},
 		GoTypes:           file_streambus_v1_streambus_proto_goTypes,
 		DependencyIndexes: file_streambus_v1_streambus_proto_depIdxs,
+		EnumInfos:         file_streambus_v1_streambus_proto_enumTypes,
 		MessageInfos:      file_streambus_v1_streambus_proto_msgTypes,
 	}.Build()
 	File_streambus_v1_streambus_proto = out.File

@@ -838,6 +838,350 @@ var StreamService_ServiceDesc = grpc.ServiceDesc{
 }
 
 const (
+	QueueService_OpenQueue_FullMethodName     = "/streambus.v1.QueueService/OpenQueue"
+	QueueService_TakeJobs_FullMethodName      = "/streambus.v1.QueueService/TakeJobs"
+	QueueService_SettleJobs_FullMethodName    = "/streambus.v1.QueueService/SettleJobs"
+	QueueService_RenewJobs_FullMethodName     = "/streambus.v1.QueueService/RenewJobs"
+	QueueService_ExplainJob_FullMethodName    = "/streambus.v1.QueueService/ExplainJob"
+	QueueService_DescribeQueue_FullMethodName = "/streambus.v1.QueueService/DescribeQueue"
+	QueueService_ListQueues_FullMethodName    = "/streambus.v1.QueueService/ListQueues"
+)
+
+// QueueServiceClient is the client API for QueueService service.
+//
+// For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
+//
+// Workers take single jobs under a lock; see docs/using/queues.md. A job is a record, so add it with Produce or Send.
+// A delayed job has the header `streambus-delay`, and its due time as its timestamp. Check `max_delay_ms` first.
+// In every request, an empty `topic` means the queue's name. All calls may be repeated.
+type QueueServiceClient interface {
+	// Creates the queue, its topic and its dead-letter topic, as far as they are missing and you may.
+	OpenQueue(ctx context.Context, in *OpenQueueRequest, opts ...grpc.CallOption) (*OpenQueueResponse, error)
+	TakeJobs(ctx context.Context, in *TakeJobsRequest, opts ...grpc.CallOption) (*TakeJobsResponse, error)
+	SettleJobs(ctx context.Context, in *SettleJobsRequest, opts ...grpc.CallOption) (*SettleJobsResponse, error)
+	// Extends all locks of a worker. No quota holds it back.
+	RenewJobs(ctx context.Context, in *RenewJobsRequest, opts ...grpc.CallOption) (*RenewJobsResponse, error)
+	// Says why a job waits.
+	ExplainJob(ctx context.Context, in *ExplainJobRequest, opts ...grpc.CallOption) (*ExplainJobResponse, error)
+	DescribeQueue(ctx context.Context, in *DescribeQueueRequest, opts ...grpc.CallOption) (*DescribeQueueResponse, error)
+	ListQueues(ctx context.Context, in *ListQueuesRequest, opts ...grpc.CallOption) (*ListQueuesResponse, error)
+}
+
+type queueServiceClient struct {
+	cc grpc.ClientConnInterface
+}
+
+func NewQueueServiceClient(cc grpc.ClientConnInterface) QueueServiceClient {
+	return &queueServiceClient{cc}
+}
+
+func (c *queueServiceClient) OpenQueue(ctx context.Context, in *OpenQueueRequest, opts ...grpc.CallOption) (*OpenQueueResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(OpenQueueResponse)
+	err := c.cc.Invoke(ctx, QueueService_OpenQueue_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *queueServiceClient) TakeJobs(ctx context.Context, in *TakeJobsRequest, opts ...grpc.CallOption) (*TakeJobsResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(TakeJobsResponse)
+	err := c.cc.Invoke(ctx, QueueService_TakeJobs_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *queueServiceClient) SettleJobs(ctx context.Context, in *SettleJobsRequest, opts ...grpc.CallOption) (*SettleJobsResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(SettleJobsResponse)
+	err := c.cc.Invoke(ctx, QueueService_SettleJobs_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *queueServiceClient) RenewJobs(ctx context.Context, in *RenewJobsRequest, opts ...grpc.CallOption) (*RenewJobsResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(RenewJobsResponse)
+	err := c.cc.Invoke(ctx, QueueService_RenewJobs_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *queueServiceClient) ExplainJob(ctx context.Context, in *ExplainJobRequest, opts ...grpc.CallOption) (*ExplainJobResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ExplainJobResponse)
+	err := c.cc.Invoke(ctx, QueueService_ExplainJob_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *queueServiceClient) DescribeQueue(ctx context.Context, in *DescribeQueueRequest, opts ...grpc.CallOption) (*DescribeQueueResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(DescribeQueueResponse)
+	err := c.cc.Invoke(ctx, QueueService_DescribeQueue_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *queueServiceClient) ListQueues(ctx context.Context, in *ListQueuesRequest, opts ...grpc.CallOption) (*ListQueuesResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ListQueuesResponse)
+	err := c.cc.Invoke(ctx, QueueService_ListQueues_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+// QueueServiceServer is the server API for QueueService service.
+// All implementations must embed UnimplementedQueueServiceServer
+// for forward compatibility.
+//
+// Workers take single jobs under a lock; see docs/using/queues.md. A job is a record, so add it with Produce or Send.
+// A delayed job has the header `streambus-delay`, and its due time as its timestamp. Check `max_delay_ms` first.
+// In every request, an empty `topic` means the queue's name. All calls may be repeated.
+type QueueServiceServer interface {
+	// Creates the queue, its topic and its dead-letter topic, as far as they are missing and you may.
+	OpenQueue(context.Context, *OpenQueueRequest) (*OpenQueueResponse, error)
+	TakeJobs(context.Context, *TakeJobsRequest) (*TakeJobsResponse, error)
+	SettleJobs(context.Context, *SettleJobsRequest) (*SettleJobsResponse, error)
+	// Extends all locks of a worker. No quota holds it back.
+	RenewJobs(context.Context, *RenewJobsRequest) (*RenewJobsResponse, error)
+	// Says why a job waits.
+	ExplainJob(context.Context, *ExplainJobRequest) (*ExplainJobResponse, error)
+	DescribeQueue(context.Context, *DescribeQueueRequest) (*DescribeQueueResponse, error)
+	ListQueues(context.Context, *ListQueuesRequest) (*ListQueuesResponse, error)
+	mustEmbedUnimplementedQueueServiceServer()
+}
+
+// UnimplementedQueueServiceServer must be embedded to have
+// forward compatible implementations.
+//
+// NOTE: this should be embedded by value instead of pointer to avoid a nil
+// pointer dereference when methods are called.
+type UnimplementedQueueServiceServer struct{}
+
+func (UnimplementedQueueServiceServer) OpenQueue(context.Context, *OpenQueueRequest) (*OpenQueueResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method OpenQueue not implemented")
+}
+func (UnimplementedQueueServiceServer) TakeJobs(context.Context, *TakeJobsRequest) (*TakeJobsResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method TakeJobs not implemented")
+}
+func (UnimplementedQueueServiceServer) SettleJobs(context.Context, *SettleJobsRequest) (*SettleJobsResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method SettleJobs not implemented")
+}
+func (UnimplementedQueueServiceServer) RenewJobs(context.Context, *RenewJobsRequest) (*RenewJobsResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method RenewJobs not implemented")
+}
+func (UnimplementedQueueServiceServer) ExplainJob(context.Context, *ExplainJobRequest) (*ExplainJobResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ExplainJob not implemented")
+}
+func (UnimplementedQueueServiceServer) DescribeQueue(context.Context, *DescribeQueueRequest) (*DescribeQueueResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method DescribeQueue not implemented")
+}
+func (UnimplementedQueueServiceServer) ListQueues(context.Context, *ListQueuesRequest) (*ListQueuesResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ListQueues not implemented")
+}
+func (UnimplementedQueueServiceServer) mustEmbedUnimplementedQueueServiceServer() {}
+func (UnimplementedQueueServiceServer) testEmbeddedByValue()                      {}
+
+// UnsafeQueueServiceServer may be embedded to opt out of forward compatibility for this service.
+// Use of this interface is not recommended, as added methods to QueueServiceServer will
+// result in compilation errors.
+type UnsafeQueueServiceServer interface {
+	mustEmbedUnimplementedQueueServiceServer()
+}
+
+func RegisterQueueServiceServer(s grpc.ServiceRegistrar, srv QueueServiceServer) {
+	// If the following call panics, it indicates UnimplementedQueueServiceServer was
+	// embedded by pointer and is nil.  This will cause panics if an
+	// unimplemented method is ever invoked, so we test this at initialization
+	// time to prevent it from happening at runtime later due to I/O.
+	if t, ok := srv.(interface{ testEmbeddedByValue() }); ok {
+		t.testEmbeddedByValue()
+	}
+	s.RegisterService(&QueueService_ServiceDesc, srv)
+}
+
+func _QueueService_OpenQueue_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(OpenQueueRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(QueueServiceServer).OpenQueue(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: QueueService_OpenQueue_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(QueueServiceServer).OpenQueue(ctx, req.(*OpenQueueRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _QueueService_TakeJobs_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(TakeJobsRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(QueueServiceServer).TakeJobs(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: QueueService_TakeJobs_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(QueueServiceServer).TakeJobs(ctx, req.(*TakeJobsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _QueueService_SettleJobs_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(SettleJobsRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(QueueServiceServer).SettleJobs(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: QueueService_SettleJobs_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(QueueServiceServer).SettleJobs(ctx, req.(*SettleJobsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _QueueService_RenewJobs_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(RenewJobsRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(QueueServiceServer).RenewJobs(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: QueueService_RenewJobs_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(QueueServiceServer).RenewJobs(ctx, req.(*RenewJobsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _QueueService_ExplainJob_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ExplainJobRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(QueueServiceServer).ExplainJob(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: QueueService_ExplainJob_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(QueueServiceServer).ExplainJob(ctx, req.(*ExplainJobRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _QueueService_DescribeQueue_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(DescribeQueueRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(QueueServiceServer).DescribeQueue(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: QueueService_DescribeQueue_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(QueueServiceServer).DescribeQueue(ctx, req.(*DescribeQueueRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _QueueService_ListQueues_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ListQueuesRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(QueueServiceServer).ListQueues(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: QueueService_ListQueues_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(QueueServiceServer).ListQueues(ctx, req.(*ListQueuesRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+// QueueService_ServiceDesc is the grpc.ServiceDesc for QueueService service.
+// It's only intended for direct use with grpc.RegisterService,
+// and not to be introspected or modified (even as a copy)
+var QueueService_ServiceDesc = grpc.ServiceDesc{
+	ServiceName: "streambus.v1.QueueService",
+	HandlerType: (*QueueServiceServer)(nil),
+	Methods: []grpc.MethodDesc{
+		{
+			MethodName: "OpenQueue",
+			Handler:    _QueueService_OpenQueue_Handler,
+		},
+		{
+			MethodName: "TakeJobs",
+			Handler:    _QueueService_TakeJobs_Handler,
+		},
+		{
+			MethodName: "SettleJobs",
+			Handler:    _QueueService_SettleJobs_Handler,
+		},
+		{
+			MethodName: "RenewJobs",
+			Handler:    _QueueService_RenewJobs_Handler,
+		},
+		{
+			MethodName: "ExplainJob",
+			Handler:    _QueueService_ExplainJob_Handler,
+		},
+		{
+			MethodName: "DescribeQueue",
+			Handler:    _QueueService_DescribeQueue_Handler,
+		},
+		{
+			MethodName: "ListQueues",
+			Handler:    _QueueService_ListQueues_Handler,
+		},
+	},
+	Streams:  []grpc.StreamDesc{},
+	Metadata: "streambus/v1/streambus.proto",
+}
+
+const (
 	AdminService_CreateTopic_FullMethodName     = "/streambus.v1.AdminService/CreateTopic"
 	AdminService_AlterTopic_FullMethodName      = "/streambus.v1.AdminService/AlterTopic"
 	AdminService_DeleteTopic_FullMethodName     = "/streambus.v1.AdminService/DeleteTopic"

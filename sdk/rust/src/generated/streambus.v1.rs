@@ -605,6 +605,262 @@ pub struct DeleteStreamRequest {
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct DeleteStreamResponse {}
 #[derive(Clone, PartialEq, ::prost::Message)]
+pub struct OpenQueueRequest {
+    #[prost(string, tag = "1")]
+    pub queue: ::prost::alloc::string::String,
+    #[prost(string, tag = "2")]
+    pub topic: ::prost::alloc::string::String,
+    #[prost(uint32, tag = "3")]
+    pub partitions: u32,
+    #[prost(bool, tag = "4")]
+    pub worker: bool,
+    #[prost(btree_map = "string, string", tag = "5")]
+    pub settings: ::prost::alloc::collections::BTreeMap<
+        ::prost::alloc::string::String,
+        ::prost::alloc::string::String,
+    >,
+}
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct OpenQueueResponse {
+    #[prost(btree_map = "string, string", tag = "1")]
+    pub settings: ::prost::alloc::collections::BTreeMap<
+        ::prost::alloc::string::String,
+        ::prost::alloc::string::String,
+    >,
+    #[prost(int64, tag = "2")]
+    pub max_delay_ms: i64,
+    #[prost(message, optional, tag = "3")]
+    pub warning: ::core::option::Option<Problem>,
+}
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct TakeJobsRequest {
+    #[prost(string, tag = "1")]
+    pub queue: ::prost::alloc::string::String,
+    #[prost(string, tag = "2")]
+    pub topic: ::prost::alloc::string::String,
+    #[prost(string, tag = "3")]
+    pub worker: ::prost::alloc::string::String,
+    #[prost(uint32, tag = "4")]
+    pub max_jobs: u32,
+    #[prost(uint32, tag = "5")]
+    pub wait_ms: u32,
+    #[prost(uint32, tag = "6")]
+    pub lock_ms: u32,
+    #[prost(uint32, tag = "7")]
+    pub number: u32,
+    #[prost(message, repeated, tag = "8")]
+    pub settlements: ::prost::alloc::vec::Vec<Settlement>,
+}
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct TakeJobsResponse {
+    #[prost(message, repeated, tag = "1")]
+    pub jobs: ::prost::alloc::vec::Vec<Job>,
+    #[prost(uint32, tag = "2")]
+    pub lock_ms: u32,
+    #[prost(string, repeated, tag = "3")]
+    pub stale: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+}
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct Job {
+    #[prost(string, tag = "1")]
+    pub id: ::prost::alloc::string::String,
+    #[prost(uint32, tag = "2")]
+    pub partition: u32,
+    #[prost(message, optional, tag = "3")]
+    pub record: ::core::option::Option<Record>,
+    #[prost(uint32, tag = "4")]
+    pub attempt: u32,
+    #[prost(string, tag = "5")]
+    pub receipt: ::prost::alloc::string::String,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct Settlement {
+    #[prost(string, tag = "1")]
+    pub receipt: ::prost::alloc::string::String,
+    #[prost(enumeration = "settlement::Outcome", tag = "2")]
+    pub outcome: i32,
+    #[prost(uint32, optional, tag = "3")]
+    pub delay_ms: ::core::option::Option<u32>,
+    #[prost(string, tag = "4")]
+    pub reason: ::prost::alloc::string::String,
+}
+/// Nested message and enum types in `Settlement`.
+pub mod settlement {
+    #[derive(
+        Clone,
+        Copy,
+        Debug,
+        PartialEq,
+        Eq,
+        Hash,
+        PartialOrd,
+        Ord,
+        ::prost::Enumeration
+    )]
+    #[repr(i32)]
+    pub enum Outcome {
+        Unspecified = 0,
+        Done = 1,
+        Retry = 2,
+        Reject = 3,
+        GiveBack = 4,
+    }
+    impl Outcome {
+        /// String value of the enum field names used in the ProtoBuf definition.
+        ///
+        /// The values are not transformed in any way and thus are considered stable
+        /// (if the ProtoBuf definition does not change) and safe for programmatic use.
+        pub fn as_str_name(&self) -> &'static str {
+            match self {
+                Self::Unspecified => "OUTCOME_UNSPECIFIED",
+                Self::Done => "OUTCOME_DONE",
+                Self::Retry => "OUTCOME_RETRY",
+                Self::Reject => "OUTCOME_REJECT",
+                Self::GiveBack => "OUTCOME_GIVE_BACK",
+            }
+        }
+        /// Creates an enum from field names used in the ProtoBuf definition.
+        pub fn from_str_name(value: &str) -> ::core::option::Option<Self> {
+            match value {
+                "OUTCOME_UNSPECIFIED" => Some(Self::Unspecified),
+                "OUTCOME_DONE" => Some(Self::Done),
+                "OUTCOME_RETRY" => Some(Self::Retry),
+                "OUTCOME_REJECT" => Some(Self::Reject),
+                "OUTCOME_GIVE_BACK" => Some(Self::GiveBack),
+                _ => None,
+            }
+        }
+    }
+}
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct SettleJobsRequest {
+    #[prost(string, tag = "1")]
+    pub queue: ::prost::alloc::string::String,
+    #[prost(string, tag = "2")]
+    pub topic: ::prost::alloc::string::String,
+    #[prost(string, tag = "3")]
+    pub worker: ::prost::alloc::string::String,
+    #[prost(message, repeated, tag = "4")]
+    pub settlements: ::prost::alloc::vec::Vec<Settlement>,
+    #[prost(bool, tag = "5")]
+    pub leave: bool,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct SettleJobsResponse {
+    #[prost(string, repeated, tag = "1")]
+    pub stale: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct RenewJobsRequest {
+    #[prost(string, tag = "1")]
+    pub queue: ::prost::alloc::string::String,
+    #[prost(string, tag = "2")]
+    pub worker: ::prost::alloc::string::String,
+    #[prost(uint32, tag = "3")]
+    pub timeout_ms: u32,
+}
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct RenewJobsResponse {
+    #[prost(uint32, tag = "1")]
+    pub jobs: u32,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ExplainJobRequest {
+    #[prost(string, tag = "1")]
+    pub queue: ::prost::alloc::string::String,
+    #[prost(string, tag = "2")]
+    pub topic: ::prost::alloc::string::String,
+    #[prost(string, tag = "3")]
+    pub id: ::prost::alloc::string::String,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ExplainJobResponse {
+    #[prost(string, tag = "1")]
+    pub reason: ::prost::alloc::string::String,
+    #[prost(string, tag = "2")]
+    pub text: ::prost::alloc::string::String,
+    #[prost(uint32, tag = "3")]
+    pub attempts: u32,
+    #[prost(int64, optional, tag = "4")]
+    pub at_ms: ::core::option::Option<i64>,
+    #[prost(string, tag = "5")]
+    pub error: ::prost::alloc::string::String,
+    #[prost(string, tag = "6")]
+    pub behind: ::prost::alloc::string::String,
+    #[prost(string, tag = "7")]
+    pub worker: ::prost::alloc::string::String,
+    #[prost(int64, tag = "8")]
+    pub ahead: i64,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct QueueSummary {
+    #[prost(string, tag = "1")]
+    pub name: ::prost::alloc::string::String,
+    #[prost(string, repeated, tag = "2")]
+    pub topics: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    #[prost(string, tag = "3")]
+    pub dead_letter_topic: ::prost::alloc::string::String,
+    #[prost(uint32, tag = "4")]
+    pub workers: u32,
+    #[prost(int64, tag = "5")]
+    pub waiting: i64,
+    #[prost(int64, tag = "6")]
+    pub delayed: i64,
+    #[prost(int64, tag = "7")]
+    pub running: i64,
+    #[prost(int64, tag = "8")]
+    pub retrying: i64,
+    #[prost(int64, tag = "9")]
+    pub dying: i64,
+    #[prost(int64, tag = "10")]
+    pub done: i64,
+    #[prost(int64, tag = "11")]
+    pub dead: i64,
+    #[prost(int64, tag = "12")]
+    pub dropped: i64,
+    #[prost(int64, tag = "13")]
+    pub expired: i64,
+    #[prost(string, tag = "14")]
+    pub oldest_id: ::prost::alloc::string::String,
+    #[prost(int64, tag = "15")]
+    pub oldest_waited_ms: i64,
+    #[prost(bool, tag = "16")]
+    pub estimate: bool,
+    #[prost(string, tag = "17")]
+    pub problem: ::prost::alloc::string::String,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct DescribeQueueRequest {
+    #[prost(string, tag = "1")]
+    pub queue: ::prost::alloc::string::String,
+}
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct DescribeQueueResponse {
+    #[prost(message, optional, tag = "1")]
+    pub summary: ::core::option::Option<QueueSummary>,
+    #[prost(btree_map = "string, string", tag = "2")]
+    pub settings: ::prost::alloc::collections::BTreeMap<
+        ::prost::alloc::string::String,
+        ::prost::alloc::string::String,
+    >,
+    #[prost(string, repeated, tag = "3")]
+    pub warnings: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ListQueuesRequest {
+    #[prost(string, tag = "1")]
+    pub after: ::prost::alloc::string::String,
+    #[prost(uint32, tag = "2")]
+    pub limit: u32,
+}
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct ListQueuesResponse {
+    #[prost(message, repeated, tag = "1")]
+    pub queues: ::prost::alloc::vec::Vec<QueueSummary>,
+    #[prost(string, tag = "2")]
+    pub next: ::prost::alloc::string::String,
+}
+#[derive(Clone, PartialEq, ::prost::Message)]
 pub struct CreateTopicRequest {
     #[prost(string, tag = "1")]
     pub name: ::prost::alloc::string::String,
@@ -826,6 +1082,34 @@ impl Method for DescribeStreamRequest {
 impl Method for DeleteStreamRequest {
     type Response = DeleteStreamResponse;
     const PATH: &str = "/streambus.v1.StreamService/DeleteStream";
+}
+impl Method for OpenQueueRequest {
+    type Response = OpenQueueResponse;
+    const PATH: &str = "/streambus.v1.QueueService/OpenQueue";
+}
+impl Method for TakeJobsRequest {
+    type Response = TakeJobsResponse;
+    const PATH: &str = "/streambus.v1.QueueService/TakeJobs";
+}
+impl Method for SettleJobsRequest {
+    type Response = SettleJobsResponse;
+    const PATH: &str = "/streambus.v1.QueueService/SettleJobs";
+}
+impl Method for RenewJobsRequest {
+    type Response = RenewJobsResponse;
+    const PATH: &str = "/streambus.v1.QueueService/RenewJobs";
+}
+impl Method for ExplainJobRequest {
+    type Response = ExplainJobResponse;
+    const PATH: &str = "/streambus.v1.QueueService/ExplainJob";
+}
+impl Method for DescribeQueueRequest {
+    type Response = DescribeQueueResponse;
+    const PATH: &str = "/streambus.v1.QueueService/DescribeQueue";
+}
+impl Method for ListQueuesRequest {
+    type Response = ListQueuesResponse;
+    const PATH: &str = "/streambus.v1.QueueService/ListQueues";
 }
 impl Method for CreateTopicRequest {
     type Response = CreateTopicResponse;

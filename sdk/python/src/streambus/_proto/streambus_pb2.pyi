@@ -1,4 +1,5 @@
 from google.protobuf.internal import containers as _containers
+from google.protobuf.internal import enum_type_wrapper as _enum_type_wrapper
 from google.protobuf import descriptor as _descriptor
 from google.protobuf import message as _message
 from typing import ClassVar as _ClassVar, Iterable as _Iterable, Mapping as _Mapping, Optional as _Optional, Union as _Union
@@ -612,6 +613,255 @@ class DeleteStreamRequest(_message.Message):
 class DeleteStreamResponse(_message.Message):
     __slots__ = ()
     def __init__(self) -> None: ...
+
+class OpenQueueRequest(_message.Message):
+    __slots__ = ("queue", "topic", "partitions", "worker", "settings")
+    class SettingsEntry(_message.Message):
+        __slots__ = ("key", "value")
+        KEY_FIELD_NUMBER: _ClassVar[int]
+        VALUE_FIELD_NUMBER: _ClassVar[int]
+        key: str
+        value: str
+        def __init__(self, key: _Optional[str] = ..., value: _Optional[str] = ...) -> None: ...
+    QUEUE_FIELD_NUMBER: _ClassVar[int]
+    TOPIC_FIELD_NUMBER: _ClassVar[int]
+    PARTITIONS_FIELD_NUMBER: _ClassVar[int]
+    WORKER_FIELD_NUMBER: _ClassVar[int]
+    SETTINGS_FIELD_NUMBER: _ClassVar[int]
+    queue: str
+    topic: str
+    partitions: int
+    worker: bool
+    settings: _containers.ScalarMap[str, str]
+    def __init__(self, queue: _Optional[str] = ..., topic: _Optional[str] = ..., partitions: _Optional[int] = ..., worker: bool = ..., settings: _Optional[_Mapping[str, str]] = ...) -> None: ...
+
+class OpenQueueResponse(_message.Message):
+    __slots__ = ("settings", "max_delay_ms", "warning")
+    class SettingsEntry(_message.Message):
+        __slots__ = ("key", "value")
+        KEY_FIELD_NUMBER: _ClassVar[int]
+        VALUE_FIELD_NUMBER: _ClassVar[int]
+        key: str
+        value: str
+        def __init__(self, key: _Optional[str] = ..., value: _Optional[str] = ...) -> None: ...
+    SETTINGS_FIELD_NUMBER: _ClassVar[int]
+    MAX_DELAY_MS_FIELD_NUMBER: _ClassVar[int]
+    WARNING_FIELD_NUMBER: _ClassVar[int]
+    settings: _containers.ScalarMap[str, str]
+    max_delay_ms: int
+    warning: Problem
+    def __init__(self, settings: _Optional[_Mapping[str, str]] = ..., max_delay_ms: _Optional[int] = ..., warning: _Optional[_Union[Problem, _Mapping]] = ...) -> None: ...
+
+class TakeJobsRequest(_message.Message):
+    __slots__ = ("queue", "topic", "worker", "max_jobs", "wait_ms", "lock_ms", "number", "settlements")
+    QUEUE_FIELD_NUMBER: _ClassVar[int]
+    TOPIC_FIELD_NUMBER: _ClassVar[int]
+    WORKER_FIELD_NUMBER: _ClassVar[int]
+    MAX_JOBS_FIELD_NUMBER: _ClassVar[int]
+    WAIT_MS_FIELD_NUMBER: _ClassVar[int]
+    LOCK_MS_FIELD_NUMBER: _ClassVar[int]
+    NUMBER_FIELD_NUMBER: _ClassVar[int]
+    SETTLEMENTS_FIELD_NUMBER: _ClassVar[int]
+    queue: str
+    topic: str
+    worker: str
+    max_jobs: int
+    wait_ms: int
+    lock_ms: int
+    number: int
+    settlements: _containers.RepeatedCompositeFieldContainer[Settlement]
+    def __init__(self, queue: _Optional[str] = ..., topic: _Optional[str] = ..., worker: _Optional[str] = ..., max_jobs: _Optional[int] = ..., wait_ms: _Optional[int] = ..., lock_ms: _Optional[int] = ..., number: _Optional[int] = ..., settlements: _Optional[_Iterable[_Union[Settlement, _Mapping]]] = ...) -> None: ...
+
+class TakeJobsResponse(_message.Message):
+    __slots__ = ("jobs", "lock_ms", "stale")
+    JOBS_FIELD_NUMBER: _ClassVar[int]
+    LOCK_MS_FIELD_NUMBER: _ClassVar[int]
+    STALE_FIELD_NUMBER: _ClassVar[int]
+    jobs: _containers.RepeatedCompositeFieldContainer[Job]
+    lock_ms: int
+    stale: _containers.RepeatedScalarFieldContainer[str]
+    def __init__(self, jobs: _Optional[_Iterable[_Union[Job, _Mapping]]] = ..., lock_ms: _Optional[int] = ..., stale: _Optional[_Iterable[str]] = ...) -> None: ...
+
+class Job(_message.Message):
+    __slots__ = ("id", "partition", "record", "attempt", "receipt")
+    ID_FIELD_NUMBER: _ClassVar[int]
+    PARTITION_FIELD_NUMBER: _ClassVar[int]
+    RECORD_FIELD_NUMBER: _ClassVar[int]
+    ATTEMPT_FIELD_NUMBER: _ClassVar[int]
+    RECEIPT_FIELD_NUMBER: _ClassVar[int]
+    id: str
+    partition: int
+    record: Record
+    attempt: int
+    receipt: str
+    def __init__(self, id: _Optional[str] = ..., partition: _Optional[int] = ..., record: _Optional[_Union[Record, _Mapping]] = ..., attempt: _Optional[int] = ..., receipt: _Optional[str] = ...) -> None: ...
+
+class Settlement(_message.Message):
+    __slots__ = ("receipt", "outcome", "delay_ms", "reason")
+    class Outcome(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
+        __slots__ = ()
+        OUTCOME_UNSPECIFIED: _ClassVar[Settlement.Outcome]
+        OUTCOME_DONE: _ClassVar[Settlement.Outcome]
+        OUTCOME_RETRY: _ClassVar[Settlement.Outcome]
+        OUTCOME_REJECT: _ClassVar[Settlement.Outcome]
+        OUTCOME_GIVE_BACK: _ClassVar[Settlement.Outcome]
+    OUTCOME_UNSPECIFIED: Settlement.Outcome
+    OUTCOME_DONE: Settlement.Outcome
+    OUTCOME_RETRY: Settlement.Outcome
+    OUTCOME_REJECT: Settlement.Outcome
+    OUTCOME_GIVE_BACK: Settlement.Outcome
+    RECEIPT_FIELD_NUMBER: _ClassVar[int]
+    OUTCOME_FIELD_NUMBER: _ClassVar[int]
+    DELAY_MS_FIELD_NUMBER: _ClassVar[int]
+    REASON_FIELD_NUMBER: _ClassVar[int]
+    receipt: str
+    outcome: Settlement.Outcome
+    delay_ms: int
+    reason: str
+    def __init__(self, receipt: _Optional[str] = ..., outcome: _Optional[_Union[Settlement.Outcome, str]] = ..., delay_ms: _Optional[int] = ..., reason: _Optional[str] = ...) -> None: ...
+
+class SettleJobsRequest(_message.Message):
+    __slots__ = ("queue", "topic", "worker", "settlements", "leave")
+    QUEUE_FIELD_NUMBER: _ClassVar[int]
+    TOPIC_FIELD_NUMBER: _ClassVar[int]
+    WORKER_FIELD_NUMBER: _ClassVar[int]
+    SETTLEMENTS_FIELD_NUMBER: _ClassVar[int]
+    LEAVE_FIELD_NUMBER: _ClassVar[int]
+    queue: str
+    topic: str
+    worker: str
+    settlements: _containers.RepeatedCompositeFieldContainer[Settlement]
+    leave: bool
+    def __init__(self, queue: _Optional[str] = ..., topic: _Optional[str] = ..., worker: _Optional[str] = ..., settlements: _Optional[_Iterable[_Union[Settlement, _Mapping]]] = ..., leave: bool = ...) -> None: ...
+
+class SettleJobsResponse(_message.Message):
+    __slots__ = ("stale",)
+    STALE_FIELD_NUMBER: _ClassVar[int]
+    stale: _containers.RepeatedScalarFieldContainer[str]
+    def __init__(self, stale: _Optional[_Iterable[str]] = ...) -> None: ...
+
+class RenewJobsRequest(_message.Message):
+    __slots__ = ("queue", "worker", "timeout_ms")
+    QUEUE_FIELD_NUMBER: _ClassVar[int]
+    WORKER_FIELD_NUMBER: _ClassVar[int]
+    TIMEOUT_MS_FIELD_NUMBER: _ClassVar[int]
+    queue: str
+    worker: str
+    timeout_ms: int
+    def __init__(self, queue: _Optional[str] = ..., worker: _Optional[str] = ..., timeout_ms: _Optional[int] = ...) -> None: ...
+
+class RenewJobsResponse(_message.Message):
+    __slots__ = ("jobs",)
+    JOBS_FIELD_NUMBER: _ClassVar[int]
+    jobs: int
+    def __init__(self, jobs: _Optional[int] = ...) -> None: ...
+
+class ExplainJobRequest(_message.Message):
+    __slots__ = ("queue", "topic", "id")
+    QUEUE_FIELD_NUMBER: _ClassVar[int]
+    TOPIC_FIELD_NUMBER: _ClassVar[int]
+    ID_FIELD_NUMBER: _ClassVar[int]
+    queue: str
+    topic: str
+    id: str
+    def __init__(self, queue: _Optional[str] = ..., topic: _Optional[str] = ..., id: _Optional[str] = ...) -> None: ...
+
+class ExplainJobResponse(_message.Message):
+    __slots__ = ("reason", "text", "attempts", "at_ms", "error", "behind", "worker", "ahead")
+    REASON_FIELD_NUMBER: _ClassVar[int]
+    TEXT_FIELD_NUMBER: _ClassVar[int]
+    ATTEMPTS_FIELD_NUMBER: _ClassVar[int]
+    AT_MS_FIELD_NUMBER: _ClassVar[int]
+    ERROR_FIELD_NUMBER: _ClassVar[int]
+    BEHIND_FIELD_NUMBER: _ClassVar[int]
+    WORKER_FIELD_NUMBER: _ClassVar[int]
+    AHEAD_FIELD_NUMBER: _ClassVar[int]
+    reason: str
+    text: str
+    attempts: int
+    at_ms: int
+    error: str
+    behind: str
+    worker: str
+    ahead: int
+    def __init__(self, reason: _Optional[str] = ..., text: _Optional[str] = ..., attempts: _Optional[int] = ..., at_ms: _Optional[int] = ..., error: _Optional[str] = ..., behind: _Optional[str] = ..., worker: _Optional[str] = ..., ahead: _Optional[int] = ...) -> None: ...
+
+class QueueSummary(_message.Message):
+    __slots__ = ("name", "topics", "dead_letter_topic", "workers", "waiting", "delayed", "running", "retrying", "dying", "done", "dead", "dropped", "expired", "oldest_id", "oldest_waited_ms", "estimate", "problem")
+    NAME_FIELD_NUMBER: _ClassVar[int]
+    TOPICS_FIELD_NUMBER: _ClassVar[int]
+    DEAD_LETTER_TOPIC_FIELD_NUMBER: _ClassVar[int]
+    WORKERS_FIELD_NUMBER: _ClassVar[int]
+    WAITING_FIELD_NUMBER: _ClassVar[int]
+    DELAYED_FIELD_NUMBER: _ClassVar[int]
+    RUNNING_FIELD_NUMBER: _ClassVar[int]
+    RETRYING_FIELD_NUMBER: _ClassVar[int]
+    DYING_FIELD_NUMBER: _ClassVar[int]
+    DONE_FIELD_NUMBER: _ClassVar[int]
+    DEAD_FIELD_NUMBER: _ClassVar[int]
+    DROPPED_FIELD_NUMBER: _ClassVar[int]
+    EXPIRED_FIELD_NUMBER: _ClassVar[int]
+    OLDEST_ID_FIELD_NUMBER: _ClassVar[int]
+    OLDEST_WAITED_MS_FIELD_NUMBER: _ClassVar[int]
+    ESTIMATE_FIELD_NUMBER: _ClassVar[int]
+    PROBLEM_FIELD_NUMBER: _ClassVar[int]
+    name: str
+    topics: _containers.RepeatedScalarFieldContainer[str]
+    dead_letter_topic: str
+    workers: int
+    waiting: int
+    delayed: int
+    running: int
+    retrying: int
+    dying: int
+    done: int
+    dead: int
+    dropped: int
+    expired: int
+    oldest_id: str
+    oldest_waited_ms: int
+    estimate: bool
+    problem: str
+    def __init__(self, name: _Optional[str] = ..., topics: _Optional[_Iterable[str]] = ..., dead_letter_topic: _Optional[str] = ..., workers: _Optional[int] = ..., waiting: _Optional[int] = ..., delayed: _Optional[int] = ..., running: _Optional[int] = ..., retrying: _Optional[int] = ..., dying: _Optional[int] = ..., done: _Optional[int] = ..., dead: _Optional[int] = ..., dropped: _Optional[int] = ..., expired: _Optional[int] = ..., oldest_id: _Optional[str] = ..., oldest_waited_ms: _Optional[int] = ..., estimate: bool = ..., problem: _Optional[str] = ...) -> None: ...
+
+class DescribeQueueRequest(_message.Message):
+    __slots__ = ("queue",)
+    QUEUE_FIELD_NUMBER: _ClassVar[int]
+    queue: str
+    def __init__(self, queue: _Optional[str] = ...) -> None: ...
+
+class DescribeQueueResponse(_message.Message):
+    __slots__ = ("summary", "settings", "warnings")
+    class SettingsEntry(_message.Message):
+        __slots__ = ("key", "value")
+        KEY_FIELD_NUMBER: _ClassVar[int]
+        VALUE_FIELD_NUMBER: _ClassVar[int]
+        key: str
+        value: str
+        def __init__(self, key: _Optional[str] = ..., value: _Optional[str] = ...) -> None: ...
+    SUMMARY_FIELD_NUMBER: _ClassVar[int]
+    SETTINGS_FIELD_NUMBER: _ClassVar[int]
+    WARNINGS_FIELD_NUMBER: _ClassVar[int]
+    summary: QueueSummary
+    settings: _containers.ScalarMap[str, str]
+    warnings: _containers.RepeatedScalarFieldContainer[str]
+    def __init__(self, summary: _Optional[_Union[QueueSummary, _Mapping]] = ..., settings: _Optional[_Mapping[str, str]] = ..., warnings: _Optional[_Iterable[str]] = ...) -> None: ...
+
+class ListQueuesRequest(_message.Message):
+    __slots__ = ("after", "limit")
+    AFTER_FIELD_NUMBER: _ClassVar[int]
+    LIMIT_FIELD_NUMBER: _ClassVar[int]
+    after: str
+    limit: int
+    def __init__(self, after: _Optional[str] = ..., limit: _Optional[int] = ...) -> None: ...
+
+class ListQueuesResponse(_message.Message):
+    __slots__ = ("queues", "next")
+    QUEUES_FIELD_NUMBER: _ClassVar[int]
+    NEXT_FIELD_NUMBER: _ClassVar[int]
+    queues: _containers.RepeatedCompositeFieldContainer[QueueSummary]
+    next: str
+    def __init__(self, queues: _Optional[_Iterable[_Union[QueueSummary, _Mapping]]] = ..., next: _Optional[str] = ...) -> None: ...
 
 class CreateTopicRequest(_message.Message):
     __slots__ = ("name", "partitions", "replication_factor", "configs", "if_not_exists")
