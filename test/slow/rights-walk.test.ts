@@ -49,6 +49,7 @@ describe('every request of every protocol', () => {
 
   before(async () => {
     stage = await Stage.start()
+    await stage.addShareGroups()
   })
 
   after(() => stage.stop())

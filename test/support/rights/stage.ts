@@ -16,6 +16,8 @@ import { aclOf } from './acls.js'
 
 export type Lines = Awaited<ReturnType<Stage['linesOf']>>
 
+const names = ['shop.a', 'shop.secret', 'shop.z', 'vault.a']
+
 export class Stage {
   readonly fixture: KafkaFixture
   readonly admin: Client
@@ -45,7 +47,6 @@ export class Stage {
   /** Each name is a topic, a transactional id with an open transaction, and a group with offsets in all topics. */
   private async fill(): Promise<void> {
     const { http, kafka } = await this.linesOf(this.adminToken)
-    const names = ['shop.a', 'shop.secret', 'shop.z', 'vault.a']
     for (const name of names) {
       await http.ok('POST /v1/topics', { name })
       await http.ok(`POST /v1/topics/${name}/records`, { value: 1 })
@@ -66,11 +67,16 @@ export class Stage {
     const member = { memberId: 'm', rebalanceTimeoutMs: 60_000, subscribedTopicNames: names, topicPartitions: [] }
     const other = await this.linesOf(await this.user('other', [], { roles: ['admin'] }))
     await other.kafka.ask('ConsumerGroupHeartbeat', { groupId: 'shop.a', ...member })
-    await other.kafka.ask('ShareGroupHeartbeat', { groupId: 'shop.shared', ...member })
-    const starts = [{ topicName: 'shop.a', partitions: [{ partitionIndex: 0, startOffset: 0 }] }]
-    await kafka.ask('AlterShareGroupOffsets', { groupId: 'shop.idle', topics: starts })
     const { topicId } = await http.ok('GET /v1/topics/shop.a')
     this.ids = { topicId, partitionId: (await http.ok('GET /v1/topics/shop.a/partitions')).items[0].partitionId }
+  }
+
+  /** Adds a share group whose member subscribes to all topics, and one without members. */
+  async addShareGroups(): Promise<void> {
+    const { kafka } = await this.linesOf(this.adminToken)
+    await kafka.ask('ShareGroupHeartbeat', { groupId: 'shop.shared', memberId: 'm', subscribedTopicNames: names })
+    const topics = [{ topicName: 'shop.a', partitions: [{ partitionIndex: 0, startOffset: 0 }] }]
+    await kafka.ask('AlterShareGroupOffsets', { groupId: 'shop.idle', topics })
   }
 
   /** Creates a user, and returns its token. See `aclOf` for the rules. */
