@@ -22,6 +22,7 @@ export interface Completions {
 export interface Sources {
   topics(): Promise<readonly string[]>
   groups(): Promise<readonly string[]>
+  queues?(): Promise<readonly string[]>
   contexts(): Promise<readonly string[]>
 }
 
@@ -126,6 +127,7 @@ async function valuesOf(name: string, choices: readonly string[] | undefined, so
     case 'TOPIC':
       return plain(await sources.topics())
     case 'QUEUE':
+      return plain((await sources.queues?.()) ?? [])
     case 'GROUP':
       return plain(await sources.groups())
     case 'CONTEXT':

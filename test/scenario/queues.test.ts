@@ -238,6 +238,7 @@ describe('work queues', () => {
     }
     expect((await errorOf(read(queue.name))).message).to.contain('is a queue or share group')
     await read('readers')
+    expect((await fixture.client.admin().listGroups()).map(({ group }) => group)).to.deep.equal(['readers'])
     const other = fixture.client.queue('readers', { topic: queue.name })
     expect((await errorOf(other.work(quiet, () => {}))).message).to.contain('is a consumer group')
     const names = (await fixture.client.admin().listTopics()).map(({ name }) => name)
@@ -284,6 +285,15 @@ describe('work queues', () => {
     await untilCounts(queue, { done: 1, running: 1, retrying: 1, delayed: 1, waiting: 0 })
     expect(await queue.why('0:2')).to.include({ reason: 'backoff', error: 'busy', attempts: 1 })
     expect(await fixture.settle(queue, [jobs[1]])).to.deep.equal([])
+  })
+
+  it('asks no older broker, which would close the connection', async () => {
+    const client = await connect(fixture.server)
+    Object.assign(client.connection.hello!, { brokerVersion: '0.24.0' })
+    const queue = client.queue('early')
+    const calls = [queue.add(1), queue.work(quiet, () => {}), queue.describe(), client.admin().listQueues()]
+    for (const error of await Promise.all(calls.map(errorOf))) expect(error.message).to.contain('queues need 0.25')
+    await client.close()
   })
 
   it('has each setting in the guide', () => {

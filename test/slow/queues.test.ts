@@ -84,6 +84,24 @@ describe('work queues of several users', () => {
     expect((await fixture.client.admin().listOffsets('mine', 'latest'))[0]!.offset).to.equal(0)
   })
 
+  it('counts takes as reads for a quota, and still settles', async () => {
+    const queue = fixture.client.queue('metered')
+    await Promise.all([1, 2].map(() => queue.add('x'.repeat(50_000))))
+    const { token } = await addUser(http, 'metered', { roles: ['consume'], topics: ['metered'] })
+    await http.ok('PATCH /v1/quotas', { user: 'metered', values: { consumer_byte_rate: 1 } })
+    const quotas: string[] = []
+    clients.push(await connect({ server: fixture.server, token, onThrottle: (_, quota) => quotas.push(quota) }))
+    const working = clients
+      .at(-1)!
+      .queue('metered')
+      .work(quiet, () => {})
+    await until(() => quotas.includes('consumer_byte_rate'))
+    await untilCounts(queue, { done: 1, waiting: 1 })
+    await http.ok('PATCH /v1/quotas', { user: 'metered', values: { consumer_byte_rate: null } })
+    await untilCounts(queue, { done: 2 })
+    await Promise.all([clients.at(-1)!.close(), working])
+  })
+
   it('audits who creates, changes and resets a queue', async () => {
     const queue = fixture.client.queue('audited')
     await queue.create()

@@ -4,7 +4,7 @@
  */
 import { ByteReader } from '#core/base/bytes/byte-reader.js'
 import { ByteWriter } from '#core/base/bytes/byte-writer.js'
-import { firstPage, partialListApi, partialListRequest } from '#core/coordinators/common/group-page.js'
+import { firstPage, isQueue, partialListApi, partialListRequest } from '#core/coordinators/common/group-page.js'
 import { encode } from '#core/coordinators/common/shapes.js'
 import * as codecs from '#core/wire/protocol/codecs.generated.js'
 import type { CoordinatorCaller, GroupProxy } from './group-proxy.js'
@@ -38,6 +38,30 @@ export async function listPage(
     if (page.next !== '') return { groups, next: page.next }
   }
   return { groups, next: '' }
+}
+
+/** Like `listPage` without the queues, because programs describe the groups that they have listed. */
+export async function consumerGroupPage(
+  proxy: GroupSource,
+  caller: CoordinatorCaller,
+  request: codecs.ListGroupsRequest,
+): Promise<codecs.ListGroupsResponse> {
+  const limit = Math.min(request.limit || maxListed, maxListed)
+  const groups: codecs.GroupInfo[] = []
+  for (let { after } = request; ; ) {
+    const page = await listPage(proxy, caller, {
+      ...request,
+      after,
+      limit: after === request.after ? limit : maxListed,
+    })
+    groups.push(...page.groups.filter((info) => !isQueue(info)))
+    if (!page.groups.some(isQueue) && after === request.after) return page
+    if (page.next === '' || groups.length >= limit || !page.groups.some(isQueue) || caller.isClosed) {
+      const first = firstPage(groups, limit)
+      return { groups: first.groups, next: first.next || page.next }
+    }
+    after = page.next
+  }
 }
 
 /** Returns the names of all groups that begin with the prefix and that the caller has rights to. */

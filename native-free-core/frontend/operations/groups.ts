@@ -20,7 +20,7 @@ import type { Caller } from '../requests/caller.js'
 import type { FrontEndServices } from '../front-end-services.js'
 import { integer, type JsonFields, optional, partition, string, topic, u32 } from '../requests/json-rules.js'
 import { lagOf } from '../groups/group-lag.js'
-import { listPage } from '../groups/group-list.js'
+import { consumerGroupPage } from '../groups/group-list.js'
 import { unauthorizedOffsets } from '../admission/offset-checks.js'
 import type { Operation } from './operation.js'
 import { checkLogEnds } from '../admission/commit-rules.js'
@@ -352,6 +352,6 @@ export const listGroups: Operation<codecs.ListGroupsRequest, codecs.ListGroupsRe
   },
   async run(services, caller, request) {
     services.admission.admit(caller, 'ListGroups')
-    return listPage(services.groups, caller, request)
+    return consumerGroupPage(services.groups, caller, request)
   },
 }

@@ -164,7 +164,7 @@ export const resetQueue: Operation<codecs.ResetQueueRequest, void> = {
     checkRange('timestampMs', timestampMs, -2, Number.MAX_SAFE_INTEGER)
     const { topicId, partitions } = services.topicNamed(caller, topic)
     // A mistyped name must not create a queue.
-    await services.queues.admin.describe(caller, group)
+    await services.queues.admin.requireQueue(caller, group)
     const starts = []
     for (const { partition, partitionId } of partitions.slice(0, queueLimits.partitions)) {
       const { offset } =

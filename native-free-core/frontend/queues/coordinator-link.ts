@@ -50,9 +50,7 @@ export class CoordinatorLink {
     checkQueueName(group)
     const partitions = this.topic?.partitions
     if (partitions !== undefined) return partitions[groupPartitionOf(group, partitions.length)]!
-    throw new StreamBusError('GROUP_ID_NOT_FOUND', `there is no queue ${shown(group)}`, {
-      remedy: 'Check the name with `streambus queue list`. Opening a queue creates it.',
-    })
+    throw unknownQueue(group)
   }
 
   async ask<Name extends OfQueue>(caller: CoordinatorCaller, name: Name, asked: Asked<Name>): Promise<Answered<Name>> {
@@ -94,4 +92,10 @@ export function checkQueueName(group: string): void {
   if (group.length > 0 && group.length <= nameCharacters) return
   const message = `the queue's name ${shown(group)} has ${group.length} characters; expected 1 to ${nameCharacters}`
   throw new StreamBusError('INVALID_GROUP_ID', message, { remedy: 'Choose another name.' })
+}
+
+export function unknownQueue(group: string): StreamBusError {
+  return new StreamBusError('GROUP_ID_NOT_FOUND', `there is no queue ${shown(group)}`, {
+    remedy: 'Check the name with `streambus queue list`. Opening a queue creates it.',
+  })
 }

@@ -30,7 +30,7 @@ import { groupConfigsRow, rowOf } from '../auth/authorize.js'
 import type { BaseServices } from '../front-end-services.js'
 import { AsyncGate } from '../shards/async-gate.js'
 import type { BatchCache } from './batch-cache.js'
-import { checkQueueName, type CoordinatorLink } from './coordinator-link.js'
+import { checkQueueName, type CoordinatorLink, unknownQueue } from './coordinator-link.js'
 import type { QueueCaller } from './queues.js'
 
 export interface Opening {
@@ -171,6 +171,11 @@ export class QueueAdmin {
     if (this.link.topic === undefined) return { entries: {}, exists: false }
     const { readable: letterSources } = caller.principal
     return this.link.ask(caller, 'configure', { group, changes: {}, letterSources, validateOnly: true })
+  }
+
+  /** Throws GROUP_ID_NOT_FOUND. The caller has checked the right. */
+  async requireQueue(caller: QueueCaller, group: string): Promise<void> {
+    if (!(await this.stored(caller, group)).exists) throw unknownQueue(group)
   }
 
   private audit<Result>(

@@ -548,7 +548,7 @@ export interface GroupInfo {
   readonly state: string
   /** The number of members. */
   readonly members: number
-  /** consumer, name, offsets, or classic with a protocol type: see DescribeGroup. share: a queue. */
+  /** consumer, name, offsets, or classic with a protocol type: see DescribeGroup. */
   readonly kind: string
 }
 

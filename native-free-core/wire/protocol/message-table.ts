@@ -242,8 +242,7 @@ export const structRows: Readonly<Record<string, readonly FieldRow[]>> = {
     group,
     field('state', 'string', 'Empty, Assigning, Reconciling or Stable.'),
     field('members', 'i32', 'The number of members.'),
-    field('kind', 'string', 'consumer, name, offsets, or classic with a protocol type: see DescribeGroup. '
-      + 'share: a queue.'),
+    field('kind', 'string', 'consumer, name, offsets, or classic with a protocol type: see DescribeGroup.'),
   ],
   JobSettlement: [
     partitionNumber,

@@ -29,6 +29,8 @@ export async function printCompletions(program: Command, words: readonly string[
     topics: () => namesOf(target, async (admin, options) => (await admin.listTopics(options)).map(({ name }) => name)),
     groups: () =>
       namesOf(target, async (admin, options) => (await admin.listGroups(options)).map(({ group }) => aliasOf(group))),
+    queues: () =>
+      namesOf(target, async (admin, options) => (await admin.listQueues(options)).map(({ group }) => group)),
     contexts: () => Promise.resolve(contextNames()),
   }
   const { items, isFile } = await completionsFor(program, words, sources)

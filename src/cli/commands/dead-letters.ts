@@ -21,7 +21,7 @@ import { quoted } from '../command-line.js'
 import { canAsk, confirm } from '../confirm.js'
 import type { Invocation } from '../environment.js'
 import { toTheRight } from '../groups/group-lines.js'
-import { requireGroup } from '../groups/group-requests.js'
+import { queueNamed, requireGroup } from '../groups/group-requests.js'
 import { countOf, notice, onInterrupt, printFacts, printJson, printLine, printTable, printStderr } from '../output.js'
 import { Pace } from '../records/pace.js'
 import { bufferOf, textOf } from '../records/value-format.js'
@@ -113,11 +113,7 @@ async function refuseWrongNames(client: Client, topic: string, group: string | u
       remedy: likely === undefined ? 'Give the topic that is in deadLetters.' : `Did you mean "${likely}"?`,
     })
   }
-  if (group !== undefined && !(await isQueue(client, group))) await requireGroup(client, group)
-}
-
-async function isQueue(client: Client, group: string): Promise<boolean> {
-  return (await client.admin().listGroups({ prefix: group })).some((one) => one.group === group && one.kind === 'share')
+  if (group !== undefined && (await queueNamed(client, group)) === undefined) await requireGroup(client, group)
 }
 
 export interface ShowOptions extends DeadLetterOptions {
@@ -293,10 +289,7 @@ function report(invocation: Invocation, topic: string, tally: DeadLetterCounts, 
 
 /** Warns that the letters will wait until a consumer reads them, which the user may not expect. */
 async function warnIfUnread(invocation: Invocation, client: Client, topic: string, group: string): Promise<void> {
-  const queue = await client
-    .queue(group)
-    .describe()
-    .catch(() => undefined)
+  const queue = await queueNamed(client, group)
   if (queue?.workers === 0) notice(invocation, `queue ${group} has no worker now; the next one gets them`)
   if (queue !== undefined) return
   const members = await client

@@ -2,6 +2,7 @@
  * Group requests that `client.admin()` lacks, and better errors for wrong group names.
  * Runs on: main. Touches: the client.
  */
+import type { QueueDescription } from '#src/client/index.js'
 import { refusals } from '#core/coordinators/group/refusals.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { nearestOf } from '#core/base/errors/nearest.js'
@@ -48,7 +49,7 @@ const maxWorst = 1000
 
 /** Returns the groups, furthest behind first. */
 export async function groupRows(client: Client, prefix: string): Promise<GroupRow[]> {
-  const groups = (await client.admin().listGroups({ prefix })).filter(({ kind }) => kind !== 'share')
+  const groups = await client.admin().listGroups({ prefix })
   const rows: GroupRow[] = []
   if (groups.length > maxAsked) {
     const worst = await worstGroups(client, { prefix, limit: maxWorst })
@@ -117,10 +118,17 @@ export async function standbyAdvice(client: Client): Promise<string | undefined>
   return "This cluster is a standby. It gets the primary's groups when it takes over."
 }
 
+/** Resolves with undefined for any other name. */
+export function queueNamed(client: Client, name: string): Promise<QueueDescription | undefined> {
+  return client
+    .queue(name)
+    .describe()
+    .catch(() => undefined)
+}
+
 async function noGroup(client: Client, group: string): Promise<StreamBusError> {
-  const groups = await client.admin().listGroups()
-  if (groups.some((one) => one.group === group && one.kind === 'share')) return refusals.isQueue(group)
-  const names = groups.map((one) => aliasOf(one.group))
+  if ((await queueNamed(client, group)) !== undefined) return refusals.isQueue(group)
+  const names = (await client.admin().listGroups()).map((one) => aliasOf(one.group))
   const nearest = nearestOf(aliasOf(group), names)
   return new StreamBusError('GROUP_ID_NOT_FOUND', `there is no group "${group && aliasOf(group)}"`, {
     remedy:

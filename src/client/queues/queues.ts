@@ -25,7 +25,7 @@ import type {
 } from '../queue-types.js'
 import { type Headers, headersToBytes } from '../text-bytes.js'
 import type { TypedTopic } from '../typed-topic.js'
-import { configureQueue, describeQueue, explainJob, openQueue, resetQueue } from './queue-calls.js'
+import { configureQueue, describeQueue, explainJob, openQueue, resetQueue, withQueues } from './queue-calls.js'
 import { checkWhole, usage, workPlanOf } from './work-plan.js'
 import { Worker } from './worker.js'
 
@@ -66,7 +66,9 @@ export class OpenQueue<Value, Key> {
   open(): Promise<OpenedQueue> {
     if (this.opening !== undefined) return this.opening
     const { client } = this
-    this.opening = client.connection.request(this.openCall(false, [])).finally(() => (this.opening = undefined))
+    this.opening = withQueues(client.connection)
+      .request(this.openCall(false, []))
+      .finally(() => (this.opening = undefined))
     const ready = this.opening.then(
       () => {},
       () => {},
@@ -118,7 +120,9 @@ export class OpenQueue<Value, Key> {
     const ending = new AbortController()
     let worker: Worker<Value, Key> | undefined
     const run = async (): Promise<void> => {
-      const requests = new RetryingRequests(connection, ({ message }) => report(message, 'Still trying.', false))
+      const requests = new RetryingRequests(withQueues(connection), ({ message }) =>
+        report(message, 'Still trying.', false),
+      )
       const opened = await requests
         .ask(() => this.openCall(true, plan.settings), ending.signal)
         .catch((error: unknown) => {
@@ -169,11 +173,11 @@ export class OpenQueue<Value, Key> {
     const [partition, offset] = /^(\d{1,9}):(\d{1,15})$/.exec(id)?.slice(1).map(Number) ?? []
     if (partition === undefined || offset === undefined)
       throw usage("the job's id", id, 'PARTITION:OFFSET, as add() returns it')
-    return this.client.connection.request(explainJob({ ...this.name, partition, offset }), options)
+    return withQueues(this.client.connection).request(explainJob({ ...this.name, partition, offset }), options)
   }
 
   describe(options: CallOptions | undefined): Promise<QueueDescription> {
-    return this.client.connection.request(describeQueue(this.name), options)
+    return withQueues(this.client.connection).request(describeQueue(this.name), options)
   }
 
   async configure(
@@ -181,7 +185,7 @@ export class OpenQueue<Value, Key> {
     options: CallOptions | undefined,
   ): Promise<Record<string, string>> {
     const changes = Object.entries(given).map(([name, value]) => ({ name, value: String(value) }))
-    const { settings } = await this.client.connection.request(
+    const { settings } = await withQueues(this.client.connection).request(
       configureQueue({ ...this.name, settings: changes }),
       options,
     )
@@ -192,7 +196,7 @@ export class OpenQueue<Value, Key> {
     const timestampMs = to === 'earliest' ? -2 : to === 'latest' ? -1 : to instanceof Date && +to >= 0 ? +to : undefined
     if (timestampMs === undefined) throw usage('the start', to, "'earliest', 'latest' or a Date")
     // A repeat could discard jobs that were added in between.
-    return this.client.connection.request(
+    return withQueues(this.client.connection).request(
       { ...resetQueue({ ...this.name, timestampMs }), isRepeatable: false },
       options,
     )

@@ -20,6 +20,7 @@ const busyLingerMs = 5
 const farewellMs = lockMs
 /** Another broker may learn of a cluster's first queue a moment later. */
 const newQueueMs = 5000
+const confirmAfterMs = 1000
 const warningPauseMs = 10_000
 
 export class Worker<Value, Key> {
@@ -38,6 +39,7 @@ export class Worker<Value, Key> {
   private isBusy = false
   private isSettleDue = false
   private settling: Promise<void> | undefined
+  private repeated: readonly JobSettlement[] | undefined
   private failure: unknown
   private wake: (() => void) | undefined
   private stopTimer: ReturnType<typeof setTimeout> | undefined
@@ -110,13 +112,24 @@ export class Worker<Value, Key> {
       const request = takeJobs({ ...this.name, settlements, maxJobs, maxBytes: 0, waitMs, lockMs, number })
       this.isTaking = true
       this.settleSoon()
-      const { taken } = await this.ask(request, settlements, this.takes.signal).finally(() => (this.isTaking = false))
+      const timer = settlements.length === 0 ? undefined : setTimeout(() => this.confirm(settlements), confirmAfterMs)
+      const { taken } = await this.ask(request, settlements, this.takes.signal).finally(() => {
+        this.isTaking = false
+        clearTimeout(timer)
+      })
       // Leaving gives these jobs back.
       if (this.isStopping) return
       this.isBusy = taken.reduce((sum, { locks }) => locks.reduce((all, { count }) => all + count, sum), 0) === maxJobs
       if (taken.length > 0) this.renewal.begin()
       for (const part of taken) runner.start(part)
     }
+  }
+
+  /** A quota may hold a take back for long, and its settlements with it. Sending them twice does no harm. */
+  private confirm(settlements: JobSettlement[]): void {
+    const request = settleJobs({ ...this.name, settlements, endsWait: false, isLeaving: false })
+    this.repeated = settlements
+    this.connection.request(request, { signal: this.takes.signal }).catch(() => {})
   }
 
   private change(): Promise<void> {
@@ -183,7 +196,7 @@ export class Worker<Value, Key> {
       try {
         const answer = await this.requests.ask(() => counted, signal)
         // In a repeat, settlements are stale because the first request has applied them.
-        const late = sentCount === 1 ? settlements[answer.stale[0] ?? -1] : undefined
+        const late = sentCount === 1 && this.repeated !== settlements ? settlements[answer.stale[0] ?? -1] : undefined
         if (late !== undefined)
           this.warn('stale', `job ${late.partition}:${late.offset} ended after its lock, so it may run again`)
         return answer

@@ -37,6 +37,7 @@ const remove = 'delete topic | delete cluster'
 const producerId = 'write topic | idempotentWrite cluster'
 /** Most requests that name a topic look it up first. */
 const named = (operation: string): string => `${operation} topic + describe topic`
+const noLetters = [{ name: 'errors.deadletterqueue.topic.name', value: '' }]
 const batch = batchOf(['1'])
 const noAcl = aclOf('allow read topic none', 'User:none')
 const rowsOf = (document: object) => ({ ...document, json: JSON.stringify(document) })
@@ -64,8 +65,8 @@ const messages: readonly Row[] = [
   ['read group + read topic', 'CommitOffsets AdvanceOffsets CommitInTransaction', { group: 'shop.z', memberId: '' }],
   ['delete group + read topic', 'DeleteOffsets'],
   ['delete group', 'DeleteGroup', { group: gone }],
-  ['describe topic', 'OpenQueue', { isWorker: false, settings: [] }],
-  [`read group + ${named('read')}`, 'OpenQueue', { settings: [] }],
+  ['describe topic', 'OpenQueue', { isWorker: false, settings: noLetters }],
+  [`read group + ${named('read')}`, 'OpenQueue', { settings: noLetters }],
   [`read group + ${named('read')}`, 'TakeJobs SettleJobs ResetQueue RedriveJobs', { group: gone, waitMs: 0 }],
   ['read group', 'RenewJobs', { group: gone }],
   ['describe group', 'DescribeQueue', { group: gone }],
