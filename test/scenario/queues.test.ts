@@ -251,12 +251,14 @@ describe('work queues', () => {
     await fixture.settle(queue, [{ ...(await fixture.take(queue))[0], outcome: 2 }])
     await untilCounts(queue, { dead: 1 })
     await fixture.client.admin().deleteRecords(queue.name, 0, 2)
-    await until(async () => (await queue.why('0:1')).reason === 'deleted')
-    expect((await fixture.take(queue, { maxJobs: 5 })).map(({ text }) => text)).to.deep.equal(['3'])
-    expect((await untilCounts(queue, { expired: 1 })).warnings.join()).to.contain('deleted 1 of its jobs')
+    expect(await queue.why('0:1')).to.include({ reason: 'deleted' })
     expect(await queue.redrive()).to.deep.equal({ sent: 0, missing: 1 })
+    // This ends the scan that waits at the end of the log.
+    await queue.add(4)
+    expect((await untilCounts(queue, { expired: 1 })).warnings.join()).to.contain('deleted 1 of its jobs')
+    expect((await fixture.take(queue, { maxJobs: 5 })).map(({ text }) => text)).to.deep.equal(['3', '4'])
     expect(await queue.redrive({ toTopic: true })).to.deep.equal({ sent: 1, missing: 0 })
-    expect((await fixture.take(queue))[0]).to.include({ text: '1', offset: 3 })
+    expect((await fixture.take(queue))[0]).to.include({ text: '1', offset: 4 })
   })
 
   it('stores the jobs that were added when the client closes, and finishes those under way', async () => {

@@ -300,12 +300,12 @@ export class QueueAdmin {
     const { topicId, configs } = this.services.topicNamed(caller, name)
     const { partitionId } = this.services.partitionNamed(caller, name, partition)
     return this.inspections.run(caller.account, async () => {
-      const { highWatermark, lastStableOffset } = await questions.of(caller).describe(partitionId)
+      const { logStartOffset, highWatermark, lastStableOffset } = await questions.of(caller).describe(partitionId)
       if (offset < 0 || offset >= highWatermark) {
         const message = `there is no job ${partition}:${offset}, because ${name}-${partition} ends at ${highWatermark}`
         throw new StreamBusError('OFFSET_OUT_OF_RANGE', message, { remedy: 'Use the id that adding the job returned.' })
       }
-      const record = await this.cache.recordAt(partitionId, offset, caller)
+      const record = offset < logStartOffset ? undefined : await this.cache.recordAt(partitionId, offset, caller)
       const dueMs = record !== undefined && hasDelays(configs) && isDelayed(record) ? record.timestamp : -1
       const asked = { group, topicId, partition, offset, dueMs, isPending: offset >= lastStableOffset }
       const answer = await this.link.ask(caller, 'explain', asked)
@@ -383,10 +383,12 @@ export class QueueAdmin {
     const found = new Map<number, FoundRange>()
     const partitionId = topic.partitions[jobs[0]![1].partition]?.partitionId
     if (partitionId === undefined) return found
-    const { lastStableOffset } = await this.services.questions.of(caller).describe(partitionId)
+    const { logStartOffset, lastStableOffset } = await this.services.questions.of(caller).describe(partitionId)
     for (const [index, { offset, timestampMs }] of jobs) {
       const record =
-        offset >= 0 && offset < lastStableOffset ? await this.cache.recordAt(partitionId, offset, caller) : undefined
+        offset >= logStartOffset && offset < lastStableOffset
+          ? await this.cache.recordAt(partitionId, offset, caller)
+          : undefined
       // A recreated topic has other records at the same offsets.
       if (record === undefined || (timestampMs >= 0 && record.timestamp !== timestampMs)) continue
       const facts = {
