@@ -23,7 +23,7 @@ import (
 
 var argumentCounts = map[string]int{
 	"produce": 1, "subscribe": 1, "consume": 4, "consume-batches": 4, "iterate": 2,
-	"transform": 5, "bench": 3, "bench-kafka": 3,
+	"transform": 5, "bench": 3, "bench-kafka": 3, "add": 1, "work": 3,
 }
 
 func main() {
@@ -67,6 +67,10 @@ func run(ctx context.Context, command, servers string, args []string) error {
 	case "consume-batches":
 		options := append(retries(args[2]), streambus.WithMaxBatch(number(args[3])))
 		return client.ConsumeBatches(untilEndOfInput(ctx), args[0], args[1:2], reportBatch, options...)
+	case "add":
+		return addJobs(ctx, client.Queue(args[0]))
+	case "work":
+		return work(untilEndOfInput(ctx), client.Queue(args[0]), number(args[1]), number(args[2]))
 	case "iterate":
 		return iterate(untilEndOfInput(ctx), client, args[0], args[1])
 	case "transform":
