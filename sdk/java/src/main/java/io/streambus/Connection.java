@@ -37,6 +37,7 @@ final class Connection {
   final AtomicBoolean outage = new AtomicBoolean();
 
   final Set<GroupConsumer> consumers = ConcurrentHashMap.newKeySet();
+  final Set<QueueWorker> queueWorkers = ConcurrentHashMap.newKeySet();
   final Set<Feed<?, ?, ?>> feeds = ConcurrentHashMap.newKeySet();
 
   private final Channels channels;

@@ -3,7 +3,7 @@ package io.streambus;
 import io.streambus.v1.Record;
 
 /** A record with its place. A dead letter that was sent back shows its original place. */
-public final class ReceivedRecord extends StoredRecord {
+public sealed class ReceivedRecord extends StoredRecord permits Job {
   private final String topic;
   private final int partition;
   private final int attempt;

@@ -81,6 +81,16 @@ public final class StreamBus implements AutoCloseable {
     return new ConsumerBuilder(connection, group, List.of(topics));
   }
 
+  /** Returns a handle for a work queue, whose topic has the same name. */
+  public WorkQueue queue(String name) {
+    return queue(name, name, 1);
+  }
+
+  /** Returns a handle for a work queue on this topic, which gets the partitions if it is new. */
+  public WorkQueue queue(String name, String topic, int partitions) {
+    return new WorkQueue(connection, producer, name, topic, partitions);
+  }
+
   /** Takes over a transactional id. That fences its older users, and aborts what they left open. */
   public Transactions transactions(String transactionalId) {
     return new Transactions(connection, transactionalId, 0);
@@ -112,15 +122,17 @@ public final class StreamBus implements AutoCloseable {
   }
 
   /**
-   * Stops consumers and subscriptions, waits for all answers, and disconnects. If a handler calls
-   * it, that happens after the handler has returned.
+   * Stops consumers, workers and subscriptions, waits for all answers, and disconnects. If a
+   * handler calls it, that happens after the handler has returned.
    *
    * @throws StreamBusException the first failure of a {@link #write} since the last flush
    */
   @Override
   public void close() {
     connection.consumers.forEach(GroupConsumer::stop);
-    if (connection.consumers.stream().anyMatch(GroupConsumer::isInHandler)) {
+    connection.queueWorkers.forEach(QueueWorker::stop);
+    if (connection.consumers.stream().anyMatch(GroupConsumer::isInHandler)
+        || connection.queueWorkers.stream().anyMatch(QueueWorker::isInHandler)) {
       var closer = new Thread(this::close, "streambus-close");
       closer.setDaemon(false);
       closer.start();
@@ -128,6 +140,7 @@ public final class StreamBus implements AutoCloseable {
     }
     try {
       connection.consumers.forEach(GroupConsumer::close);
+      connection.queueWorkers.forEach(QueueWorker::close);
       producer.close();
     } finally {
       connection.close();

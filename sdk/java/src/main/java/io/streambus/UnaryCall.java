@@ -8,6 +8,7 @@ import io.grpc.MethodDescriptor;
 import io.grpc.Status;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import org.jspecify.annotations.Nullable;
 
 /** A call with one request and one answer, and its retries. */
 final class UnaryCall<Q, R> {
@@ -19,6 +20,7 @@ final class UnaryCall<Q, R> {
   private Deadline deadline;
   private Map<String, String> metadata = Map.of();
   private boolean repeatable = true;
+  private @Nullable Call<Q, R> latest;
 
   UnaryCall(Connection connection, MethodDescriptor<Q, R> method, Q request) {
     this.connection = connection;
@@ -48,6 +50,15 @@ final class UnaryCall<Q, R> {
     return result;
   }
 
+  /** Ends the call and its retries. It returns false if the call already has its result. */
+  synchronized boolean cancel() {
+    boolean cancelled = result.cancel(false);
+    if (cancelled && latest != null) {
+      latest.cancel();
+    }
+    return cancelled;
+  }
+
   private void attempt() {
     var route = connection.route();
     if (repeatable || route.channel().getState(false) == ConnectivityState.READY) {
@@ -66,32 +77,38 @@ final class UnaryCall<Q, R> {
                 });
   }
 
-  private void send(Connection.Route route) {
-    new Call<>(route, method, deadline)
-        .unary(
-            request,
-            metadata,
-            (answer, error) -> {
-              if (error == null || !error.isOutage()) {
-                connection.outage.set(false);
-              }
-              if (error == null) {
-                result.complete(answer);
-              } else if (repeatable || error.safeToRepeat()) {
-                retryOrFail(route, error);
-              } else if (error.code() != Status.Code.UNAVAILABLE) {
-                result.completeExceptionally(error);
-              } else {
-                connection.moveOn(route);
-                result.completeExceptionally(
-                    new StreamBusException(
-                        error.code(),
-                        error.name(),
-                        method.getBareMethodName() + " may or may not have succeeded.",
-                        "Check its effect before you repeat it.",
-                        error));
-              }
-            });
+  private synchronized void send(Connection.Route route) {
+    if (result.isCancelled()) {
+      return;
+    }
+    latest = new Call<>(route, method, deadline);
+    latest.unary(
+        request,
+        metadata,
+        (answer, error) -> {
+          if (result.isCancelled()) {
+            return;
+          }
+          if (error == null || !error.isOutage()) {
+            connection.outage.set(false);
+          }
+          if (error == null) {
+            result.complete(answer);
+          } else if (repeatable || error.safeToRepeat()) {
+            retryOrFail(route, error);
+          } else if (error.code() != Status.Code.UNAVAILABLE) {
+            result.completeExceptionally(error);
+          } else {
+            connection.moveOn(route);
+            result.completeExceptionally(
+                new StreamBusException(
+                    error.code(),
+                    error.name(),
+                    method.getBareMethodName() + " may or may not have succeeded.",
+                    "Check its effect before you repeat it.",
+                    error));
+          }
+        });
   }
 
   private void retryOrFail(Connection.Route route, StreamBusException error) {

@@ -35,7 +35,7 @@ import java.util.concurrent.Semaphore;
 
 /** The program that the shared behaviour test runs; see test/sdk/README.md. */
 public final class Driver {
-  private static final PrintStream OUT = new PrintStream(System.out, true, UTF_8);
+  static final PrintStream OUT = new PrintStream(System.out, true, UTF_8);
 
   private static final class PrintingListener implements RebalanceListener {
     @Override
@@ -80,6 +80,12 @@ public final class Driver {
                 consumer(client, args)
                     .maxBatchSize(Integer.parseInt(args[5]))
                     .startBatches(Driver::work));
+        case "add" -> Queues.add(client.queue(args[2]));
+        case "work" -> {
+          var worker = Queues.work(client.queue(args[2]), args);
+          atEndOfInput(worker::close);
+          worker.await();
+        }
         case "iterate" -> iterate(client, args);
         case "transform" -> transform(client, args);
         case "bench" -> OUT.println("seconds " + Bench.of(args).streamBus(client));
