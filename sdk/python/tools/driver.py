@@ -133,6 +133,39 @@ def transform(client: Client, group: str, topic: str, dead: str, to: str, transa
     client.transactional_producer(transactional_id).transform(create_consumer(client, group, topic, dead), copy)
 
 
+def add(client: Client, name: str) -> None:
+    queue = client.queue(name)
+    for key, value, when in map(str.split, sys.stdin):
+        span = timedelta(milliseconds=int(when.lstrip("@")))
+        at = datetime.fromtimestamp(0, UTC) + span if when.startswith("@") else None
+        job_id = queue.add(value, key=key, headers={"from": "driver"}, at=at, delay=None if at else span)
+        say("added", job_id, queue.why(job_id).reason)
+    info = queue.describe()
+    say("unfinished", info.waiting + info.delayed)
+
+
+def work(client: Client, name: str, concurrency: str, timeout_ms: str) -> None:
+    failures: dict[str, Callable[[], Exception]] = {
+        "poison": lambda: ValueError("the job is poison"),
+        "reject": lambda: streambus.PermanentError("the job is useless"),
+        "later": lambda: streambus.RetryAfterError("the job is early", 3600),
+    }
+
+    def handle(job: streambus.Job) -> None:
+        words = job.id, job.attempt, (job.key or b"").decode(), job.text
+        say("begin", *words)
+        if job.text in failures:
+            raise failures[job.text]()
+        if job.text.isdigit() and job.attempt == 1:
+            time.sleep(int(job.text) / 1000)
+        say("end", *words)
+
+    queue, retry = client.queue(name), streambus.Retry(attempts=3, min_backoff=0.01, max_backoff=0.05)
+    at_end_of_input(queue.stop)
+    timeout = int(timeout_ms) / 1000
+    queue.work(handle, concurrency=int(concurrency), order_by="key", retry=retry, dead_letters="dead", timeout=timeout)
+
+
 def measure(write: Callable[..., object], flush: Callable[[], object], topic: str, count: str, size: str) -> None:
     keys, value = [f"key-{index}".encode() for index in range(1000)], b"x" * int(size)
     for _ in ("warm-up", "measured"):
@@ -181,6 +214,8 @@ COMMANDS: dict[str, Callable[..., None]] = {
     "consume-batches": consume_batches,
     "iterate": iterate,
     "transform": transform,
+    "add": add,
+    "work": work,
     "bench": bench,
 }
 

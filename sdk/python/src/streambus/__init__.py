@@ -4,6 +4,7 @@ from . import aio
 from ._blocking.client import Client, connect
 from ._blocking.consumer import Consumer
 from ._blocking.handles import Admin, Keys, Reader, Stream
+from ._blocking.queue import Queue
 from ._blocking.receipt import Receipt
 from ._blocking.sender import Sender
 from ._blocking.transactions import Transaction, TransactionalProducer
@@ -14,6 +15,7 @@ from ._errors import (
     NotFoundError,
     PermanentError,
     PermissionDeniedError,
+    RetryAfterError,
     SendTimeoutError,
     StreamBusError,
     UnauthenticatedError,
@@ -25,11 +27,14 @@ from ._types import (
     ClusterInfo,
     Data,
     Entry,
+    Explanation,
     GroupInfo,
     Headers,
+    Job,
     PartitionInfo,
     PartitionLag,
     Place,
+    QueueInfo,
     Record,
     Retry,
     Start,
@@ -50,9 +55,11 @@ __all__ = [
     "Consumer",
     "Data",
     "Entry",
+    "Explanation",
     "GroupInfo",
     "Headers",
     "InvalidArgumentError",
+    "Job",
     "Keys",
     "NotFoundError",
     "PartitionInfo",
@@ -60,10 +67,13 @@ __all__ = [
     "PermanentError",
     "PermissionDeniedError",
     "Place",
+    "Queue",
+    "QueueInfo",
     "Reader",
     "Receipt",
     "Record",
     "Retry",
+    "RetryAfterError",
     "SendTimeoutError",
     "Sender",
     "Start",

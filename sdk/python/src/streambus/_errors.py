@@ -70,6 +70,21 @@ class PermanentError(Exception):
     """Raise it in a handler if another attempt at the record is useless."""
 
 
+class RetryAfterError(Exception):
+    """Raise it in the handler of a queue to replace the backoff before the job's next attempt.
+
+    Attributes:
+        seconds: How long the job waits. More than a day counts as a day.
+    """
+
+    def __init__(self, reason: str, seconds: float) -> None:
+        super().__init__(reason, seconds)
+        self.seconds = min(max(0, seconds), 86_400)
+
+    def __str__(self) -> str:
+        return str(self.args[0])
+
+
 _CLASSES: dict[StatusCode, type[StreamBusError]] = {
     StatusCode.INVALID_ARGUMENT: InvalidArgumentError,
     StatusCode.NOT_FOUND: NotFoundError,

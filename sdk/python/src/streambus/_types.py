@@ -92,6 +92,63 @@ class Record(Entry):
     attempt: int = 1
 
 
+@dataclass(slots=True)
+class Job(Record):
+    """A record of a queue. The timestamp of a delayed job is its due time."""
+
+    @property
+    def id(self) -> str:
+        """What `Queue.add` returned. It is the same in every attempt."""
+        return f"{self.partition}:{self.offset}"
+
+
+@dataclass(frozen=True)
+class Explanation:
+    """Why a job is where it is.
+
+    Attributes:
+        reason: For programs, such as `delayed`, `backoff`, `behindKey`, `running` or `finished`.
+        text: For people, such as "due in 3 days".
+        attempts: How often a worker has had it.
+        at_ms: When it may run, or when it began to.
+        error: Why its last attempt failed.
+    """
+
+    reason: str
+    text: str
+    attempts: int
+    at_ms: int | None
+    error: str | None
+
+
+@dataclass(frozen=True, kw_only=True)
+class QueueInfo:
+    """The state of a queue. The first five counts are of unfinished jobs, and the next four of finished ones.
+
+    Attributes:
+        oldest_id: The job that has waited longest.
+        is_estimate: `waiting` and `delayed` are right only in their sum.
+        problem: Why dead letters can't be stored or the topic can't be read.
+    """
+
+    waiting: int
+    delayed: int
+    running: int
+    retrying: int
+    dying: int
+    done: int
+    dead: int
+    dropped: int
+    expired: int
+    workers: int
+    oldest_id: str | None
+    oldest_waited_ms: int
+    is_estimate: bool
+    problem: str | None
+    settings: dict[str, str]
+    warnings: list[str]
+
+
 @dataclass(frozen=True)
 class StreamInfo:
     """The state of a stream."""

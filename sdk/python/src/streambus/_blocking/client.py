@@ -10,6 +10,7 @@ from . import bridge
 from .bridge import Facade, wait, wrapping
 from .consumer import Consumer
 from .handles import Admin, Keys, Reader, Stream
+from .queue import Queue
 from .sender import Sender
 from .transactions import TransactionalProducer
 
@@ -29,12 +30,13 @@ class Client(Sender, Facade[aio.Client]):
 
     subscribe = wrapping(aio.Client.subscribe, Reader[Record])
     consumer = wrapping(aio.Client.consumer, Consumer)
+    queue = wrapping(aio.Client.queue, Queue)
     transactional_producer = wrapping(aio.Client.transactional_producer, lambda new: TransactionalProducer(wait(new)))
     keys = wrapping(aio.Client.keys, Keys)
     stream = wrapping(aio.Client.stream, Stream)
 
     def close(self) -> None:
-        """Stop the consumers, flush, and disconnect. It raises what `flush` raises. The program's exit calls it too."""
+        """Stop consumers and workers, flush, and disconnect. It raises what `flush` raises. It also runs at exit."""
         atexit.unregister(self.close)
         if not bridge.is_forked:
             for member in wait(self._inner._stop_members()):

@@ -46,7 +46,7 @@ class Dispatcher:
     def serve(self, membership: Coroutine[Any, Any, None]) -> None:
         member = self._member
         pool = ThreadPoolExecutor(member.concurrency, "streambus-handler")
-        with _stop_on_signals(member.stop):
+        with stop_on_signals(member.stop):
             ended = self.start(membership)
             try:
                 while job := self.jobs.get():
@@ -66,7 +66,7 @@ class Dispatcher:
 
 
 @contextmanager
-def _stop_on_signals(stop: Callable[[], None]) -> Iterator[None]:
+def stop_on_signals(stop: Callable[[], None]) -> Iterator[None]:
     defaults: dict[int, Any] = {signal.SIGINT: signal.default_int_handler, signal.SIGTERM: signal.SIG_DFL}
 
     def restore() -> None:

@@ -6,7 +6,7 @@ from datetime import UTC, datetime, timedelta
 
 from .._errors import usage
 from .._proto import streambus_pb2 as pb
-from .._types import Data, Entry, Headers, Record, Start
+from .._types import Data, Entry, Headers, Job, Record, Start
 
 MAX_INT32 = 2**31 - 1
 # The broker counts with JavaScript's numbers.
@@ -89,6 +89,13 @@ def from_record(record: pb.Record, topic: str, partition: int, attempt: int = 1)
         topic, partition, offset = record.origin.topic, record.origin.partition, record.origin.offset
     key = record.key or (b"" if record.HasField("key") else None)
     return Record(key, _value(record), _headers(record), record.timestamp_ms, offset, topic, partition, attempt)
+
+
+def from_job(job: pb.Job, topic: str) -> Job:
+    record = job.record
+    key = record.key if record.HasField("key") else None
+    content = key, _value(record), _headers(record), record.timestamp_ms
+    return Job(*content, record.offset, topic, job.partition, job.attempt)
 
 
 def _value(message: pb.Record | pb.Header) -> bytes | None:

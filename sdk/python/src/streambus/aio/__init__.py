@@ -4,6 +4,7 @@ from ._admin import Admin
 from ._client import Client, connect
 from ._consumer import Consumer
 from ._keys import Keys
+from ._queue import Queue
 from ._reader import Reader
 from ._receipt import Receipt
 from ._sender import Sender
@@ -15,6 +16,7 @@ __all__ = [
     "Client",
     "Consumer",
     "Keys",
+    "Queue",
     "Reader",
     "Receipt",
     "Sender",

@@ -16,6 +16,7 @@ from .._core.options import Options
 from .._core.producer import Producer
 from .._core.subscription import deliveries
 from .._core.transactor import Transactor
+from .._core.worker import Worker, current_worker
 from .._errors import closed, usage
 from .._proto import streambus_pb2 as pb
 from .._types import TLS, Record, Retry, Start
@@ -23,6 +24,7 @@ from ._admin import Admin
 from ._consumer import Consumer
 from ._iteration import Iteration
 from ._keys import Keys
+from ._queue import Queue
 from ._reader import Reader
 from ._sender import Sender
 from ._stream import Stream
@@ -41,6 +43,7 @@ class Client(Sender):
         self.admin = Admin(connection)
         self._connection = connection
         self._members: WeakSet[Member] = WeakSet()
+        self._workers: WeakSet[Worker] = WeakSet()
 
     def subscribe(
         self,
@@ -133,6 +136,17 @@ class Client(Sender):
         self._members.add(member)
         return Consumer(member)
 
+    def queue(self, name: str, *, topic: str | None = None, partitions: int = 1) -> Queue:
+        """Return a handle for a work queue. It is created at first use, with its topic and one for dead letters.
+
+        Args:
+            name: The name of the queue, and of its share group.
+            topic: The topic that has the jobs. The default is the queue's name.
+            partitions: How many the topic gets if it has to be created.
+        """
+        opening = pb.OpenQueueRequest(queue=name, topic=topic or name, partitions=whole("partitions", partitions, 1))
+        return Queue(self._connection, self, opening, self._workers)
+
     async def transactional_producer(self, transactional_id: str, *, timeout: float = 30) -> TransactionalProducer:
         """Take over a transactional id, which fences older producers and aborts what they have left open.
 
@@ -151,13 +165,14 @@ class Client(Sender):
         return Stream(self._connection, topic, path)
 
     async def close(self) -> None:
-        """Stop the consumers, flush, and disconnect. It raises what `flush` raises."""
+        """Stop consumers and workers, flush, and disconnect. It raises what `flush` raises."""
         members = await self._stop_members()
         try:
             for member in members:
                 if isinstance(member.iteration, Iteration):
                     member.iteration.end_if_unattended()
-            if tasks := [member.task for member in members if member.task]:
+            running = [member.task for member in members] + [worker.task for worker in self._workers]
+            if tasks := [task for task in running if task]:
                 await asyncio.wait(tasks)
             await self._producer.close()
         finally:
@@ -170,6 +185,12 @@ class Client(Sender):
             error = usage("a handler can't close its client, which waits for it", "Call consumer.stop() instead.")
             job.member.stop(error)
             raise error
+        if (own := current_worker.get()) and own in self._workers:
+            error = usage("a handler can't close its client, which waits for it", "Call queue.stop() instead.")
+            own.stop(error)
+            raise error
+        for worker in self._workers:
+            worker.stop()
         for member in self._members:
             member.stop()
         return list(self._members)
