@@ -6,7 +6,7 @@ use std::time::Duration;
 use crate::connection::Connection;
 use crate::producer::Producer;
 use crate::{
-    Admin, ClientBuilder, Consumer, DurableStream, Keys, Place, Receipt, Record, Result, Subscription,
+    Admin, ClientBuilder, Consumer, DurableStream, Keys, Place, Queue, Receipt, Record, Result, Subscription,
     TransactionalProducer,
 };
 
@@ -66,7 +66,7 @@ impl Client {
         self.producer.flush().await
     }
 
-    /// Flushes, and closes this client and its clones. Consumers begin a clean stop, and other readers fail.
+    /// Flushes, and closes this client and its clones. Consumers and workers begin a clean stop; other readers fail.
     pub async fn close(self) -> Result<()> {
         self.connection.closing.cancel();
         let flushed = self.producer.close().await;
@@ -82,6 +82,11 @@ impl Client {
     /// Prepares to read topics as a member of a group.
     pub fn consumer(&self, group: impl Into<String>, topics: impl IntoIterator<Item: Into<String>>) -> Consumer {
         Consumer::new(self.connection.clone(), group.into(), topics.into_iter().map(Into::into).collect())
+    }
+
+    /// The work queue with this name. It is created at first use, with its topic and one for dead letters.
+    pub fn queue(&self, name: impl Into<String>) -> Queue {
+        Queue::new(self.clone(), self.connection.clone(), name.into())
     }
 
     /// Takes over a transactional id: fences its older producers, and aborts what they have left open.

@@ -1,6 +1,7 @@
 //! The connection to one broker at a time: which one it is, and when the client moves to another.
 
 use std::fmt;
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -44,9 +45,21 @@ pub struct Connection {
     route: Mutex<Option<Route>>,
     /// The latest error that was retried, until any call succeeds.
     outage: Mutex<Option<Error>>,
+    /// The client has one hold until it is closed, and each worker of a queue has one.
+    holds: AtomicUsize,
+    is_closed: AtomicBool,
     /// Stops the readers, while the producer still waits for its answers.
     pub closing: CancellationToken,
     pub tracer: Tracer,
+}
+
+/// Keeps a closed client's connection open, so that a worker can report its last jobs.
+pub struct Hold(Arc<Connection>);
+
+impl Drop for Hold {
+    fn drop(&mut self) {
+        self.0.release();
+    }
 }
 
 #[derive(Clone)]
@@ -80,6 +93,8 @@ impl Connection {
             brokers: Mutex::new(Brokers::new(endpoints, index)),
             route: Mutex::new(Some(Route { channel, terms })),
             outage: Mutex::default(),
+            holds: AtomicUsize::new(1),
+            is_closed: AtomicBool::new(false),
             closing: CancellationToken::new(),
             tracer: Tracer::global(),
         });
@@ -91,7 +106,20 @@ impl Connection {
     }
 
     pub fn close(&self) {
-        *lock(&self.route) = None;
+        if !self.is_closed.swap(true, Ordering::SeqCst) {
+            self.release();
+        }
+    }
+
+    pub fn hold(self: &Arc<Self>) -> Hold {
+        self.holds.fetch_add(1, Ordering::SeqCst);
+        Hold(self.clone())
+    }
+
+    fn release(&self) {
+        if self.holds.fetch_sub(1, Ordering::SeqCst) == 1 {
+            *lock(&self.route) = None;
+        }
     }
 
     pub fn retry(self: &Arc<Self>) -> Retry {

@@ -17,6 +17,7 @@ use futures_util::future::{self, BoxFuture, FutureExt};
 use tokio::sync::Notify;
 
 pub use self::handler::HandlerError;
+pub(crate) use self::handler::traced;
 use self::member::{Job, Member, Outcome};
 pub use self::rebalance::{Rebalance, TopicPartition};
 pub use self::records::Records;

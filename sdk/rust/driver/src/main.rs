@@ -1,5 +1,6 @@
 //! The driver for the behaviour test that all SDKs share; see test/sdk/README.md.
 
+mod queues;
 mod telemetry;
 
 use std::process::ExitCode;
@@ -37,6 +38,10 @@ async fn run(arguments: &[&str]) -> Result<()> {
         }
         ("consume-batches", [group, topic, dead, max]) => {
             consume_batches(consumer(client, group, topic, dead).max_batch_records(number(max))).await
+        }
+        ("add", [queue]) => queues::add(client.queue(*queue)).await,
+        ("work", [queue, concurrency, timeout_ms]) => {
+            queues::work(client.queue(*queue), number(concurrency), number(timeout_ms)).await
         }
         ("iterate", [group, topic]) => iterate(consumer(client, group, topic, "")).await,
         ("transform", [group, topic, dead, to, id]) => {

@@ -2,6 +2,7 @@
 
 use std::fmt;
 use std::panic::AssertUnwindSafe;
+use std::time::Duration;
 
 use futures_util::FutureExt;
 
@@ -25,12 +26,23 @@ use crate::{BoxError, Received};
 pub struct HandlerError {
     cause: BoxError,
     permanent: bool,
+    delay: Option<Duration>,
 }
 
 impl HandlerError {
     /// A failure that another attempt won't fix. The record becomes a dead letter at once, or stops its partition.
     pub fn permanent(cause: impl Into<BoxError>) -> Self {
-        Self { cause: cause.into(), permanent: true }
+        Self { cause: cause.into(), permanent: true, delay: None }
+    }
+
+    /// A failure after which a queue's job waits this long, up to a day. A consumer uses its backoff all the same.
+    pub fn retry_after(cause: impl Into<BoxError>, delay: Duration) -> Self {
+        Self { cause: cause.into(), permanent: false, delay: Some(delay) }
+    }
+
+    /// The wait that [`retry_after`](Self::retry_after) has asked for.
+    pub fn delay(&self) -> Option<Duration> {
+        self.delay
     }
 
     /// Whether the remaining attempts are skipped.
@@ -41,7 +53,7 @@ impl HandlerError {
 
 impl<E: Into<BoxError>> From<E> for HandlerError {
     fn from(cause: E) -> Self {
-        Self { cause: cause.into(), permanent: false }
+        Self { cause: cause.into(), permanent: false, delay: None }
     }
 }
 
@@ -72,7 +84,10 @@ where
     traced(span, async { handler(batch).await }).await
 }
 
-async fn traced(span: Span, work: impl Future<Output = Result<(), HandlerError>>) -> Result<(), HandlerError> {
+pub(crate) async fn traced(
+    span: Span,
+    work: impl Future<Output = Result<(), HandlerError>>,
+) -> Result<(), HandlerError> {
     span.around(catch(work)).await.inspect_err(|_| span.fail("PROCESSING_FAILED"))
 }
 

@@ -3,6 +3,7 @@
 mod client;
 mod groups;
 mod outages;
+mod queues;
 mod records;
 mod resources;
 #[cfg(feature = "opentelemetry")]
