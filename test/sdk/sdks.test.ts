@@ -16,6 +16,14 @@ import {
   transformBacklog,
   transformThroughCuts,
 } from './outages.js'
+import {
+  delayedJobs,
+  failingJobs,
+  jobsThroughFailovers,
+  killedWorker,
+  orderThroughOutages,
+  refusedOrder,
+} from './queues.js'
 import { hooks, poisonInBatch, startTime } from './reading.js'
 import { rebalance } from './rebalance.js'
 import { buildTimeoutMs, languages, Sdk } from './sdk.js'
@@ -44,6 +52,16 @@ const scenarios = {
   'isolates a failing record in a batch': poisonInBatch,
   'calls its hooks for partitions, and shows its name': hooks,
   'makes a dead letter of a record that crashes the program': crashingRecord,
+  'adds delayed jobs to a queue, and runs those that are due': delayedJobs,
+  'retries the jobs of a queue, and makes dead letters of them': failingJobs,
+  'works on a queue in the order of each key, through cut connections and a restart': orderThroughOutages,
+  'refuses to work on a queue without its order': refusedOrder,
+}
+
+/** These mostly wait, so ordinary runs leave them out. */
+const lockScenarios = {
+  "renews its locks in a queue, and gets a killed worker's job": killedWorker,
+  'works on a queue while each broker is killed': jobsThroughFailovers,
 }
 
 const toolchains = { go: ['go'], java: ['javac', 'mvn'], python: ['python3'], rust: ['cargo'] }
@@ -79,6 +97,11 @@ for (const language of languages) {
       before(() => sdk.task('build'))
       // The limit exceeds that of a driver's waits, which fail with its output.
       for (const [title, scenario] of Object.entries(scenarios)) it(title, () => scenario(sdk)).timeout(180_000)
+    })
+
+    describe('locks', () => {
+      before(() => sdk.task('build'))
+      for (const [title, scenario] of Object.entries(lockScenarios)) it(title, () => scenario(sdk)).timeout(180_000)
     })
 
     describe('mistakes', () => {

@@ -50,6 +50,8 @@ export class Stage {
   readonly grpc: string
   /** The address of the Kafka port, if the broker has one. */
   kafka = ''
+  /** Stops the broker, and starts it again with its data and ports. Not for a cluster. */
+  restart!: () => Promise<void>
   private readonly producer: Producer
   private readonly partitions: number
 
@@ -63,10 +65,16 @@ export class Stage {
   }
 
   static async broker(partitions: number, options: BrokerOptions = {}, access: ConnectOptions = {}): Promise<Stage> {
-    const broker = await startBroker({ ...config, port: 0, dataFolder: temporaryFolder(), ...options })
+    const settings = { ...config, port: 0, dataFolder: temporaryFolder(), ...options }
+    let broker = await startBroker(settings)
     cleanUps.push(() => broker.close())
     const client = await connect({ server: broker.url, ...access })
     const stage = new Stage(client, broker.url, broker.grpcAddress!, partitions)
+    stage.restart = async () => {
+      const ports = { port: broker.port, grpcPort: Number(stage.grpc.split(':').at(-1)) }
+      await broker.close()
+      broker = await startBroker({ ...settings, ...ports })
+    }
     if (options.kafkaPort !== undefined) stage.kafka = broker.kafkaAddress
     return stage.createTopics(1)
   }
