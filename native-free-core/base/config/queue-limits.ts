@@ -11,7 +11,7 @@ export const queueLimits = {
   partitions: 2000,
   /** Jobs that a queue has read from its topics and not finished. Its partitions get equal shares. */
   openJobs: 100_000,
-  /** A partition with workers may always have this many open jobs, however short memory is. */
+  /** The smallest share of a partition. While memory is short, it is that of a whole queue with workers. */
   minOpenJobs: 64,
   /** How far a partition reads ahead while its queue has no worker. */
   idleOpenJobs: 256,

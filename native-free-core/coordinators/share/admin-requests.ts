@@ -27,7 +27,7 @@ export class AdminRequests {
     const { facts } = group
     const topic = this.topicWith(asked.topicId)
     if (asked.isWorker && facts.entries[isolation] === 'read_uncommitted') {
-      const message = `queue ${shown(group.id)} has ${isolation}=read_uncommitted, and our workers take only committed jobs`
+      const message = `queue ${shown(group.id)} has ${isolation}=read_uncommitted; our workers take only committed jobs`
       throw new StreamBusError('INVALID_CONFIG', message, { remedy: `Set ${isolation} to read_committed.` })
     }
     this.parts.checkSpace(group, [topic])
@@ -143,7 +143,7 @@ export class AdminRequests {
         job.offset >= cursors.floorOffset &&
         !isBefore({ dueMs: job.timeMs, offset: job.offset }, cursors.due)
       if (job.offset >= cursors.offset || isAwaited || (run !== undefined && run.state !== 'dying')) continue
-      if (window.openCount >= group.windowShare || this.parts.budget.isFullFor(group.facts.payer)) return index
+      if (window.openCount >= group.windowShare(this.parts.budget)) return index
       // Its letter is stored, but the feeder has yet to say so.
       if (run !== undefined && run.count > 1) continue
       if (run !== undefined) window.move(run, 'done')

@@ -25,8 +25,8 @@ import type { ShareGroup } from './share-group.js'
 import type { ShareParts } from './share-parts.js'
 
 const shownJobs = 50
-/** The oldest waiting job is looked for among the next to be taken, and this many with the lowest offsets. */
-const searchedRuns = 256
+/** The oldest waiting job is looked for among the next to be taken, and those with the lowest offsets. */
+const searchedRuns = { inPartition: 256, inQueue: 4096 } as const
 const countNames = {
   ready: 'waiting',
   behind: 'waiting',
@@ -59,10 +59,11 @@ export class Descriptions {
     const counts = { waiting: 0, delayed: 0, running: 0, retrying: 0, dying: 0 }
     let oldest: OldestJob | null = null
     let [isEstimate, problem] = [false, '']
+    const searchedCount = Math.min(searchedRuns.inPartition, Math.floor(searchedRuns.inQueue / shown.length))
     for (const [topic, window] of shown) {
       const own = countsOf(window)
       for (const name of Object.keys(counts) as (keyof JobCounts)[]) counts[name] += own[name]
-      for (const run of [window.ready.first, window.suspects.first, ...window.runs.slice(0, searchedRuns)]) {
+      for (const run of [window.ready.first, window.suspects.first, ...window.runs.slice(-1, searchedCount)]) {
         if (run?.state !== 'ready' && run?.state !== 'behind') continue
         const waitedMs = Math.max(0, Math.round(nowMs - (run.attempts > 0 ? run.atMs : run.timeMs)))
         if (waitedMs > (oldest?.waitedMs ?? -1)) oldest = { topic: topic.name, id: idOf(window, run.offset), waitedMs }
@@ -92,8 +93,8 @@ export class Descriptions {
   describe(group: ShareGroup, visible: Grant): QueueDescription {
     const shown = this.shownOf(group, visible)
     const partitions = shown.map(([{ name: topic }, window]): QueuePartition => {
-      const { partition, cursors, runs } = window
-      const [startOffset, endOffset] = [runs[0]?.offset ?? cursors.offset, Math.max(window.endOffset, cursors.offset)]
+      const { partition, cursors, startOffset } = window
+      const endOffset = Math.max(window.endOffset, cursors.offset)
       return { topic, partition, startOffset, endOffset, ...countsOf(window) }
     })
     const members = Array.from(group.members, ([memberId, { facts }]) => {
@@ -133,16 +134,14 @@ export class Descriptions {
       }
     }
     if (group.totals.expired > 0) {
-      warnings.add(
-        `Its topics deleted ${countText(group.totals.expired)} of its jobs before they were finished. Check their retention.`,
-      )
+      const count = countText(group.totals.expired)
+      warnings.add(`Its topics deleted ${count} of its jobs before they were finished. Check their retention.`)
     }
     return [...warnings].slice(0, 20)
   }
 
   private isFull(group: ShareGroup, { openCount, counts }: JobWindow): boolean {
-    const isShort = openCount >= queueLimits.minOpenJobs && this.parts.budget.isFullFor(group.facts.payer)
-    return counts.ready === 0 && (openCount >= group.windowShare || isShort)
+    return counts.ready === 0 && openCount >= group.windowShare(this.parts.budget)
   }
 
   explain(asked: Asked<'explain'>): JobExplanation {
@@ -162,7 +161,8 @@ export class Descriptions {
     const { atMs, attempts, reason } = run
     const failure = `attempt ${attempts} of ${group.config.maxAttempts} failed${reason === '' ? '' : `: ${reason}`}`
     if (run.state === 'locked') {
-      const text = `attempt ${attempts} has run for ${roundedSpanText(Math.max(0, nowMs - atMs))} on worker ${run.worker}`
+      const span = roundedSpanText(Math.max(0, nowMs - atMs))
+      const text = `attempt ${attempts} has run for ${span} on worker ${run.worker}`
       return { reason: 'running', text, atMs, worker: run.worker }
     }
     if (run.state === 'dying') {
@@ -186,7 +186,7 @@ export class Descriptions {
     if (group.hasWorkers && window.isSuspect(run)) {
       return { reason: 'suspect', text: 'waits for an idle worker, to run alone, because its worker died or hung' }
     }
-    const earlier = window.runs.filter(({ state, rank }) => state === 'ready' && rank < run.rank)
+    const earlier = window.runs.all().filter(({ state, rank }) => state === 'ready' && rank < run.rank)
     return this.inLine(
       group,
       window,
@@ -216,7 +216,8 @@ export class Descriptions {
     }
     if (dueMs > this.parts.clock.nowMs) return this.delayed(dueMs)
     if (group.hasWorkers && this.isFull(group, window)) {
-      const text = `not read yet, because ${countText(window.openCount)} jobs of its partition run, back off or wait for their key`
+      const count = countText(window.openCount)
+      const text = `not read yet, because ${count} jobs of its partition run, back off or wait for their key`
       return { reason: 'windowFull', text }
     }
     return this.inLine(group, window, counts.ready + counts.behind + Math.max(0, offset - Math.max(0, cursors.offset)))
@@ -232,7 +233,8 @@ export class Descriptions {
       return { reason: 'deadLetter', text: 'the queue hands out nothing until its dead letters are stored' }
     }
     if (window.counts.locked >= group.config.maxLocks) {
-      const text = `${countText(window.counts.locked)} jobs of its partition run, which is share.partition.max.record.locks`
+      const count = countText(window.counts.locked)
+      const text = `${count} jobs of its partition run, which is share.partition.max.record.locks`
       return { reason: 'locksTaken', text }
     }
     const text =
@@ -254,11 +256,11 @@ function countsOf({ counts, cursors, endOffset }: JobWindow): JobCounts {
 }
 
 function firstJobs(shown: Shown): OpenJob[] {
-  const busy = shown.filter(([, { runs }]) => runs.length > 0).slice(0, shownJobs)
+  const busy = shown.filter(([, { runs }]) => runs.first !== undefined).slice(0, shownJobs)
   return busy.flatMap(([{ name: topic }, window]) => {
     const jobs: OpenJob[] = []
     const most = Math.floor(shownJobs / busy.length)
-    for (const { offset, count, state, attempts } of window.runs.slice(0, most)) {
+    for (const { offset, count, state, attempts } of window.runs.slice(-1, most)) {
       for (let at = offset; at < offset + count && jobs.length < most && state !== 'done'; at++) {
         jobs.push({ topic, id: idOf(window, at), state: countNames[state], attempts })
       }

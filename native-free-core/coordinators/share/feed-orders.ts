@@ -85,7 +85,7 @@ export class FeedOrders {
       if (group.windowAt(window) !== window) continue
       // Its log and its window are incomplete. Opening the topic touches the window again.
       if (this.parts.topics.topicById(window.topicId)?.archive?.state === 'restoring') continue
-      nextMs = Math.min(nextMs, this.reviewLog(group, window), this.reviewDue(group, window))
+      nextMs = Math.min(nextMs, this.reviewDue(group, window), this.reviewLog(group, window))
       hasDying ||= window.counts.dying > 0
     }
     return hasDying ? Math.min(nextMs, this.reviewLetters(group)) : nextMs
@@ -99,12 +99,12 @@ export class FeedOrders {
   /** How many more jobs the window should get, if it is to have `factor` times its usual stock. */
   private spaceIn(group: ShareGroup, window: JobWindow, factor: number): number {
     const { counts, openCount } = window
-    const { minOpenJobs, idleOpenJobs } = queueLimits
-    const isShort = openCount >= minOpenJobs / 2 && this.parts.budget.isFullFor(group.facts.payer)
-    const share = isShort ? minOpenJobs : group.windowShare
+    const { idleOpenJobs } = queueLimits
+    const share = group.windowShare(this.parts.budget)
+    const awaitedCount = window.feed.dueTicket === 0 ? 0 : window.awaitedCount
     const stock = group.hasWorkers ? Math.max(idleOpenJobs, 2 * group.config.maxLocks) : idleOpenJobs
     const held = group.hasWorkers ? counts.ready : counts.ready + counts.behind
-    const space = Math.min(factor * stock - held, share - openCount)
+    const space = Math.min(factor * stock - held, share - openCount - awaitedCount)
     // Small scans would cost more than they bring while there is still work.
     return space < Math.min(stock, share) / 4 && counts.ready > space ? 0 : Math.max(0, space)
   }
@@ -124,13 +124,15 @@ export class FeedOrders {
   private reviewDue(group: ShareGroup, window: JobWindow): number {
     const { feed, cursors } = window
     const { nowMs, steadyMs } = this.parts.clock
-    if (feed.dueTicket !== 0 || cursors.delayedCount === 0) return never
+    // `delayedCount` can't decide this, because the index also lists thinned records that no log scan has counted.
+    if (feed.dueTicket !== 0 || feed.nextDueMs === never || cursors.floorOffset >= cursors.offset) return never
     const atMs = Math.max(feed.dueAtMs, steadyMs + feed.nextDueMs - nowMs)
     if (steadyMs < atMs) return atMs
     // Due jobs get a stock of their own, so that a backlog in the log can't keep them out.
     const maxRecords = Math.min(maxRangesPerStep, this.spaceIn(group, window, 2))
     if (maxRecords === 0) return never
     window.skipped = undefined
+    window.awaitedCount = maxRecords
     feed.dueTicket = this.order(group, window, 'due', maxRecords)
     return never
   }
@@ -147,6 +149,7 @@ export class FeedOrders {
     this.unsent.scans.push({
       ticket,
       kind,
+      payer: group.facts.payer,
       topicId,
       partition,
       start,
@@ -174,9 +177,12 @@ export class FeedOrders {
     const { group, window, kind } = ticket
     const { feed } = window
     const { nowMs, steadyMs } = this.parts.clock
+    const field = kind === 'due' ? 'dueTicket' : 'logTicket'
+    const isCancelled = feed[field] !== number
     group.touched.add(window)
-    if (kind === 'due') feed.dueTicket = 0
-    else feed.logTicket = 0
+    feed[field] = 0
+    // Outside the primary region, no review withdraws a cancelled ticket.
+    if (isCancelled) return false
     feed.problem = result.problem
     if (result.problem !== '') feed[kind === 'due' ? 'dueAtMs' : 'logAtMs'] = steadyMs + retryMs
     else if (kind === 'start') this.results.started(group, window, result)
@@ -199,21 +205,24 @@ export class FeedOrders {
     if (clock.steadyMs < letters.atMs) return letters.atMs
     const sources = group.facts.letterSources.resolvedIn(topics)
     const runs: [JobRun, JobWindow][] = []
+    const isFull = (): boolean => runs.length === lettersPerOrder || (runs.length > 0 && group.hasMuchToStore)
     for (const window of group.windows()) {
       const name = window.dying.size === 0 ? undefined : topics.topicById(window.topicId)?.name
       if (name === undefined) continue
       if (config.deadLetterTopic !== '' && !sources.allowsStrictly(name)) {
-        letters.problem = `whoever chose the dead-letter topic may not read topic ${name}; set it again as a user who may`
+        const remedy = 'set it again as a user who may'
+        letters.problem = `whoever chose the dead-letter topic may not read topic ${name}; ${remedy}`
         continue
       }
       for (const run of Array.from(window.dying).slice(0, lettersPerOrder)) {
-        while (runs.length < lettersPerOrder && runs.at(-1)?.[0] !== run) runs.push([window.split(run, 1), window])
+        while (!isFull() && runs.at(-1)?.[0] !== run) runs.push([window.split(run, 1), window])
       }
     }
     if (runs.length === 0) return (letters.atMs = clock.steadyMs + letterRetryMs)
     if (config.deadLetterTopic === '') {
       for (const [run, window] of runs) this.locks.drop(group, window, run, run.reason)
       letters.problem = ''
+      group.hasNewWork = true
       return clock.steadyMs
     }
     const ticket = (letters.ticket = ++this.lastTicket)

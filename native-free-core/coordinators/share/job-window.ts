@@ -14,6 +14,7 @@ import { assert } from '#core/base/errors/assert.js'
 import { JobRun, type RunState } from './job-run.js'
 import type { DuePosition, FoundRange } from './messages.js'
 import { RunHeap } from './run-heap.js'
+import { RunList } from './run-list.js'
 
 /** The stored state of a window besides its runs. */
 export interface Cursors {
@@ -35,8 +36,8 @@ export interface WindowOwner {
   readonly config: QueueConfig
   /** The window's cursors have changed, and so has the run. */
   changed(window: JobWindow, run?: JobRun): void
-  /** The window has forgotten all its runs. */
-  cleared(window: JobWindow): void
+  /** The window has forgotten all its runs, of which these were locked. */
+  cleared(window: JobWindow, locked: readonly JobRun[]): void
   /** A job may be taken that could not be taken before. */
   hasNewWork: boolean
   /** The jobs and the characters of reasons in all windows. */
@@ -53,8 +54,7 @@ export class JobWindow {
   readonly partition: number
   readonly partitionId: number
   cursors: Cursors
-  /** Ordered by offset. */
-  runs: JobRun[] = []
+  runs = new RunList()
   readonly counts: Record<RunState, number> = { ready: 0, behind: 0, locked: 0, backoff: 0, dying: 0, done: 0 }
   readonly ready = new RunHeap('ready', 'rank')
   /** Ready runs whose jobs must run alone. */
@@ -63,6 +63,8 @@ export class JobWindow {
   readonly dying = new Set<JobRun>()
   /** What the feeder has to do with it. See feed-orders.ts. */
   readonly feed = { logTicket: 0, dueTicket: 0, logAtMs: 0, pollAtMs: 0, dueAtMs: 0, nextDueMs: 0, problem: '' }
+  /** How many jobs the scan of the due index that is under way may bring. */
+  awaitedCount = 0
   /** The earliest delayed record that the log cursor has passed since the due index was asked. */
   skipped: DuePosition | undefined
   /** Where the log ended at the last scan. */
@@ -84,20 +86,13 @@ export class JobWindow {
     return ready + behind + locked + backoff + dying
   }
 
-  /** Returns the index of the first run that ends after `offset`. */
-  indexOf(offset: number): number {
-    const { runs } = this
-    let [low, high] = [0, runs.length]
-    while (low < high) {
-      const middle = (low + high) >>> 1
-      if (runs[middle]!.endOffset <= offset) low = middle + 1
-      else high = middle
-    }
-    return low
+  /** The lowest offset that is unfinished and not delayed. */
+  get startOffset(): number {
+    return this.runs.first?.offset ?? this.cursors.offset
   }
 
   runAt(offset: number): JobRun | undefined {
-    const run = this.runs[this.indexOf(offset)]
+    const run = this.runs.firstFrom(offset)
     return run !== undefined && run.offset <= offset ? run : undefined
   }
 
@@ -117,17 +112,16 @@ export class JobWindow {
 
   /** Adds a run at the end of its key's line. */
   insert(run: JobRun): void {
-    const index = this.indexOf(run.offset)
-    assert((this.runs[index]?.offset ?? run.endOffset) >= run.endOffset, 'a job enters a window twice')
-    if (index === this.runs.length) this.runs.push(run)
-    else this.runs.splice(index, 0, run)
+    const next = this.runs.firstFrom(run.offset)
+    assert(next === undefined || next.offset >= run.endOffset, 'a job enters a window twice')
+    this.runs.add(run)
     this.admit(run)
     this.owner.changed(this, run)
   }
 
   /** Fills an empty window with stored runs. */
   load(runs: readonly JobRun[]): void {
-    this.runs = [...runs].sort((one, other) => one.offset - other.offset)
+    for (const run of runs) this.runs.add(run)
     for (const run of [...runs].sort((one, other) => one.rank - other.rank)) this.admit(run)
   }
 
@@ -145,9 +139,8 @@ export class JobWindow {
   /** Makes the first `count` jobs of a run a run of their own, and returns it. The caller must change its state. */
   split(run: JobRun, count: number): JobRun {
     if (count >= run.count) return run
-    const index = this.indexOf(run.offset)
     const front = run.splitOff(count)
-    this.runs.splice(index, 0, front)
+    this.runs.add(front)
     this.owner.reasonCharacters += front.reason.length
     if (front.state === 'dying') this.dying.add(front)
     this.owner.changed(this, front)
@@ -184,9 +177,7 @@ export class JobWindow {
   }
 
   private remove(run: JobRun): void {
-    const index = this.indexOf(run.offset)
-    if (index === 0) this.runs.shift()
-    else this.runs.splice(index, 1)
+    this.runs.delete(run)
     this.owner.openCount -= run.count
     this.owner.reasonCharacters -= run.reason.length
     if (run.keyHash < 0) return
@@ -215,22 +206,24 @@ export class JobWindow {
 
   /** Frees the memory of runs that were finished while they waited. */
   tidy(): void {
-    for (const heap of [this.ready, this.suspects, this.backoffs]) heap.tidy()
+    for (const heap of [this.ready, this.suspects, this.backoffs]) heap.tidy(this.openCount)
   }
 
-  /** Forgets all runs, and begins again at `offset`. No worker may still refer to a run. */
+  /** Forgets all runs, and begins again at `offset`. */
   restart(offset: number): void {
-    for (const run of this.runs) {
+    const runs = this.runs.all()
+    const locked = runs.filter(({ state }) => state === 'locked')
+    for (const run of runs) {
       this.counts[run.state] -= run.count
       this.owner.openCount -= run.count
       this.owner.reasonCharacters -= run.reason.length
       run.state = 'done'
     }
-    this.runs = []
+    this.runs = new RunList()
     this.lines.clear()
     this.dying.clear()
     this.tidy()
     this.cursors = cursorsAt(offset, this.cursors.serial)
-    this.owner.cleared(this)
+    this.owner.cleared(this, locked)
   }
 }

@@ -71,7 +71,7 @@ export class Locks {
       if (run.takeNumber !== asked.number || !windows.includes(window)) continue
       // The worker has not seen these jobs, so their time begins now.
       run.lockedMs = steadyMs
-      run.deadlineMs = steadyMs + run.lockMs
+      this.prolong(group, run)
       addRange(taken, window, run)
     }
     if (isAlone || taken.size > 0 || isBlockedByLetters(group)) return
@@ -84,6 +84,7 @@ export class Locks {
       for (let run = window.ready.first; run !== undefined && left > 0 && rangesLeft-- > 0; run = window.ready.first) {
         const free = group.config.maxLocks - window.counts.locked
         if (free <= 0) break
+        if (taken.size > 0 && group.hasMuchToStore) return
         const count = Math.min(
           run.count,
           asked.finishesBatch && run.isBatch ? group.config.maxLocks : Math.min(left, free),
@@ -109,6 +110,9 @@ export class Locks {
     if (run.count === 1) window.suspects.pop()
     const suspect = this.lock(group, window, window.split(run, 1), worker, asked)
     suspect.isAlone = true
+    // The worker that was drained for it may have other jobs again.
+    group.hasNewWork ||= group.draining !== undefined
+    group.draining = undefined
     addRange(taken, window, suspect)
     return true
   }
@@ -163,10 +167,7 @@ export class Locks {
   }
 
   private end(group: ShareGroup, window: JobWindow, run: JobRun, { outcome, delayMs, reason }: Settled): void {
-    if (outcome === 'renew') {
-      run.deadlineMs = this.parts.clock.steadyMs + run.lockMs
-      return
-    }
+    if (outcome === 'renew') return this.prolong(group, run)
     unlock(group, run)
     if (outcome === 'giveBack') return giveBack(window, run)
     run.losses = 0
@@ -175,6 +176,11 @@ export class Locks {
     if (outcome === 'gone') return this.expire(group, window, run)
     group.totals.done += run.count
     window.move(run, 'done')
+  }
+
+  private prolong(group: ShareGroup, run: JobRun): void {
+    run.deadlineMs = this.parts.clock.steadyMs + run.lockMs
+    group.expireBy(run.deadlineMs)
   }
 
   private retry(group: ShareGroup, window: JobWindow, run: JobRun, reason: string, delayMs = -1): void {
@@ -227,7 +233,7 @@ export class Locks {
     run.losses++
     // Another job of that worker may be to blame, so a letter needs an attempt without company.
     const { maxAttempts, deadLetterTopic } = group.config
-    const mayBeInnocent = run.attempts === maxAttempts && !isAlone && deadLetterTopic !== ''
+    const mayBeInnocent = run.attempts >= maxAttempts && !isAlone && deadLetterTopic !== ''
     if (mayBeInnocent) window.move(run, 'ready', lostReason)
     else this.retry(group, window, run, lostReason)
   }
@@ -308,8 +314,7 @@ function addRange(taken: Taken, window: JobWindow, { offset, count, attempts: at
 }
 
 /** Kafka's members, which name no lock, may acknowledge offsets below the start offset again. That changes nothing. */
-function withoutFinished({ runs, cursors }: JobWindow, ranges: readonly Settled[]): readonly Settled[] {
-  const startOffset = runs[0]?.offset ?? cursors.offset
+function withoutFinished({ startOffset }: JobWindow, ranges: readonly Settled[]): readonly Settled[] {
   const isEarly = ({ lock, offset }: Settled): boolean => lock < 0 && offset < startOffset
   if (!ranges.some(isEarly)) return ranges
   return ranges.flatMap((range) => {
@@ -320,9 +325,9 @@ function withoutFinished({ runs, cursors }: JobWindow, ranges: readonly Settled[
 }
 
 function holds(window: JobWindow, worker: string, { offset, count, lock }: Settled): boolean {
-  for (let at = offset, index = window.indexOf(offset); at < offset + count; index++) {
-    const run = window.runs[index]
-    if (run === undefined || run.offset > at || run.state !== 'locked') return false
+  for (let at = offset; at < offset + count; ) {
+    const run = window.runAt(at)
+    if (run?.state !== 'locked') return false
     if (lock < 0 ? run.worker !== worker : run.lock !== lock) return false
     at = run.endOffset
   }

@@ -60,6 +60,8 @@ export type DuePosition = ValueOf<typeof duePosition>
 const scanOrder = struct({
   ticket: i64,
   kind: choice(['start', 'log', 'due']),
+  /** The principal whose turn the scan takes. */
+  payer: text,
   ...place,
   /** A value of share.auto.offset.reset. */
   start: text,
@@ -157,7 +159,7 @@ const messages = {
       hasMore: bool,
     }),
   },
-  /** Extends the worker's locks, but not beyond `timeoutMs` after their take, unless that is 0. Returns their number. */
+  /** Extends the worker's locks, at most to `timeoutMs` after their take, unless that is 0. Returns their number. */
   renew: {
     api: 0x1_0303,
     request: struct({ group: text, worker: text, lockMs: i32, timeoutMs: i64 }),

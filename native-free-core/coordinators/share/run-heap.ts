@@ -45,8 +45,9 @@ export class RunHeap {
     runs[at] = last
   }
 
-  /** Drops the runs that have left the state. */
-  tidy(): void {
+  /** Drops the runs that have left the state, if they are the majority. At most `currentCount` are in it. */
+  tidy(currentCount: number): void {
+    if (this.runs.length <= 2 * currentCount) return
     const current = this.runs.filter(({ state }) => state === this.state)
     this.runs = []
     for (const run of current) this.push(run)

@@ -38,11 +38,13 @@ export class ScanResults {
     const isTruncated = offset < cursors.offset
     if (!this.expireOutside(group, window, logStartOffset, isTruncated ? offset : never)) return
     const isOvertaken = skippedCount > 0 && isBefore(due, cursors.due)
-    if (offset === cursors.offset || isOvertaken || !fits(group, window, ranges)) return
+    if (offset === cursors.offset || isOvertaken || !this.fits(group, window, ranges)) return
     if (logStartOffset > cursors.offset && ranges.length === 0 && offset === logStartOffset) {
       this.locks.countExpired(group, window, { offset: cursors.offset, count: logStartOffset - cursors.offset })
     }
     for (const range of ranges) window.enter(range, this.parts.clock.nowMs)
+    // No record lies between the floor and the log cursor yet, so there is no need to ask the index.
+    if (cursors.floorOffset >= cursors.offset) feed.nextDueMs = never
     cursors.offset = offset
     cursors.floorOffset = hadDelays ? Math.min(cursors.floorOffset, offset) : offset
     cursors.delayedCount += skippedCount
@@ -57,7 +59,7 @@ export class ScanResults {
     const due = skipped !== undefined && isBefore(skipped, result.due) ? skipped : result.due
     const ranges = result.ranges.filter(({ timeMs: dueMs, offset }) => isBefore({ dueMs, offset }, due))
     // After a power cut, a topic without flush=commit may have lost what the index was asked about.
-    if (!fits(group, window, ranges) || result.offset > cursors.offset) return
+    if (!this.fits(group, window, ranges) || result.offset > cursors.offset) return
     for (const range of ranges)
       if (window.runAt(range.offset) === undefined) window.enter(range, this.parts.clock.nowMs)
     cursors.due = due
@@ -74,24 +76,31 @@ export class ScanResults {
   /** Returns false if there was too much for one step. The next scan then goes on. */
   private expireOutside(group: ShareGroup, window: JobWindow, startOffset: number, endOffset: number): boolean {
     const { runs } = window
-    if (runs.length === 0 || (runs[0]!.offset >= startOffset && runs.at(-1)!.endOffset <= endOffset)) return true
-    // A worker already has a locked job, and a dying one still gets a letter.
-    const isOutside = (run: (typeof runs)[number]): boolean =>
-      run.endOffset > endOffset || (run.offset < startOffset && run.state !== 'locked' && run.state !== 'dying')
-    const outside = runs.filter(isOutside)
-    for (const run of outside.slice(0, maxRangesPerStep)) {
-      const count = run.endOffset > endOffset ? run.count : startOffset - run.offset
-      this.locks.expire(group, window, window.split(run, count))
+    let left = maxRangesPerStep
+    for (let run = runs.last; run !== undefined && run.endOffset > endOffset; run = runs.last) {
+      if (left-- === 0) return false
+      this.locks.expire(group, window, run)
     }
-    if (outside.length > 0) window.tidy()
-    return outside.length <= maxRangesPerStep
+    for (let run = runs.first; run !== undefined && run.offset < startOffset; ) {
+      const nextOffset = run.endOffset
+      // A worker already has a locked job, and a dying one still gets a letter.
+      if (run.state !== 'locked' && run.state !== 'dying') {
+        if (left-- === 0) return false
+        this.locks.expire(group, window, window.split(run, startOffset - run.offset))
+      }
+      run = runs.firstFrom(nextOffset)
+    }
+    window.tidy()
+    return true
+  }
+
+  /** The space that a scan was given may be gone: it can wait for half a minute, and many may end at once. */
+  private fits(group: ShareGroup, window: JobWindow, ranges: readonly FoundRange[]): boolean {
+    const count = ranges.reduce((sum, range) => sum + range.count, 0)
+    return count === 0 || window.openCount + count <= group.windowShare(this.parts.budget)
   }
 
   hasDelays({ topicId }: JobWindow): boolean {
     return hasDelays(this.parts.topics.topicById(topicId)?.configs ?? {})
   }
-}
-
-function fits(group: ShareGroup, window: JobWindow, ranges: readonly FoundRange[]): boolean {
-  return ranges.length === 0 || ranges.reduce((sum, { count }) => sum + count, window.openCount) <= group.windowShare
 }

@@ -23,7 +23,7 @@ import { Descriptions } from './descriptions.js'
 import { FeedOrders } from './feed-orders.js'
 import { hasWork, Locks } from './locks.js'
 import { Members } from './members.js'
-import { type Answered, type Asked, maxRangesPerStep, type ShareMessageName, shareMessages } from './messages.js'
+import { type Answered, type Asked, type ShareMessageName, shareMessages } from './messages.js'
 import { restoreApis, RestoreRequests } from './restore-requests.js'
 import { never, ShareGroup } from './share-group.js'
 import type { ShareParts } from './share-parts.js'
@@ -51,6 +51,9 @@ export const shareApisOutsidePrimary = (['describe', 'list', 'explain', 'orders'
   .map((name) => shareMessages[name].api)
   .concat(restoreApis)
 const storeAfterMs = 1000
+const storeAfterBytes = 64 * 1024
+/** A tick ends once it has looked at this many windows, which takes a few milliseconds. */
+const windowsPerTick = 1000
 /** The wall clock may jump, so times that depend on it are looked at this often. */
 const longestSleepMs = 5000
 const listedPerPage = 200
@@ -177,25 +180,31 @@ export class ShareCoordinator implements ShareParts {
   tick(): void {
     const { nowMs, steadyMs } = this.clock
     if (this.watchers.deadlineMs <= steadyMs) this.watchers.tick()
+    let left = windowsPerTick
     for (const group of this.outdated) {
       this.outdated.delete(group)
-      if (this.follow(group)) return
+      left -= 1 + group.windowCount
+      if (this.follow(group) || left <= 0) return
     }
-    for (let due = this.deadlines.takeDue(steadyMs); due !== undefined; due = this.deadlines.takeDue(steadyMs)) {
-      const group = due.subject
+    while (left > 0) {
+      const group = this.deadlines.takeDue(steadyMs)?.subject
+      if (group === undefined) return
+      left -= 1 + group.windowCount
       group.deadlineMs = never
       if (this.find(group.id) !== group) continue
       for (const window of group.windows()) {
         window.endBackoffs(nowMs)
         group.touched.add(window)
       }
+      // Its review may order letters, which can be much to store.
+      if (group.letters.ticket === 0 && group.hasDying) left = 0
       // Workers can't reach a cluster that isn't the primary, so their silence means nothing.
       if (group.expiryMs > steadyMs || !this.isPrimary) continue
-      const { unstoredRuns, members } = group
+      const { unstoredBytes, members } = group
       const memberCount = members.size
       this.members.expire(group)
       this.locks.expireLocks(group)
-      this.mustStore = group.unstoredRuns > unstoredRuns || members.size < memberCount
+      this.mustStore = group.unstoredBytes > unstoredBytes || members.size < memberCount
       if (this.mustStore) return
     }
   }
@@ -242,10 +251,10 @@ export class ShareCoordinator implements ShareParts {
     for (const group of this.active) this.finishWith(group)
     this.active.clear()
     this.orders.send()
-    let unstoredRuns = 0
-    for (const group of this.unstored) unstoredRuns += group.unstoredRuns + group.unstoredWindows
+    let unstoredBytes = 0
+    for (const group of this.unstored) unstoredBytes += group.unstoredBytes
     const { steadyMs } = this.clock
-    const isDue = this.mustStore || unstoredRuns >= maxRangesPerStep || this.storeAtMs <= steadyMs
+    const isDue = this.mustStore || unstoredBytes >= storeAfterBytes || this.storeAtMs <= steadyMs
     this.mustStore = false
     if (!isDue && this.unstored.size > 0) this.storeAtMs = Math.min(this.storeAtMs, steadyMs + storeAfterMs)
     return isDue ? { records: this.takeRecords(), notes: this.notes.splice(0) } : undefined
@@ -289,7 +298,7 @@ export class ShareCoordinator implements ShareParts {
   dump(): string[] {
     return Array.from(this.groups.values(), (group) => {
       const windows = Array.from(group.windows(), ({ topicId, partition, cursors, runs }) => {
-        const rows = runs.map(({ state, worker, lock, takeNumber, ...run }) => {
+        const rows = runs.all().map(({ state, worker, lock, takeNumber, ...run }) => {
           const { offset, count, rank, timeMs, atMs, attempts, losses, keyHash, isBatch, isAlone, reason } = run
           const held = state === 'locked' ? [worker, lock, takeNumber] : state === 'dying'
           return [offset, count, rank, timeMs, atMs, attempts, losses, keyHash, isBatch, isAlone, reason, held]

@@ -8,6 +8,7 @@ import { queueLimits } from '#core/base/config/queue-limits.js'
 import type { TopicImage } from '#core/cluster/metadata/metadata-image.js'
 import type { JobTotals } from '#core/wire/protocol/queue-documents.js'
 import type { MachineRecord } from '../common/machine.js'
+import type { SharedBudget } from '../common/shared-budget.js'
 import type { JobRun } from './job-run.js'
 import { cursorsAt, JobWindow, type WindowOwner } from './job-window.js'
 import {
@@ -43,8 +44,19 @@ export interface Member {
   sent: string
 }
 
+interface Change {
+  kind: WindowChange['kind']
+  readonly runs: Set<JobRun>
+}
+
 /** Estimates of heap sizes. */
-const Bytes = { queue: 4096, window: 2048, job: 240, worker: 500, member: 2048, topicName: 300 } as const
+const Bytes = { queue: 4096, window: 2048, job: 240, worker: 500, member: 2048, topicName: 100, assignedPartition: 5 } as const
+/** The most that these take in a record, besides texts. A character takes up to three bytes. */
+const StoredBytes = { queue: 64, window: 96, run: 60 } as const
+/** A step hands out no more jobs and orders no more letters once it has this much to store. */
+const stepBytes = 128 * 1024
+/** However short memory is, a window may have this many jobs. Its own charge covers them. */
+const fewestOpenJobs = 4
 /** The most runs in one record of a checkpoint. */
 const runsPerRecord = 50
 
@@ -78,10 +90,12 @@ export class ShareGroup implements WindowOwner {
   wakeAtMs = never
   /** No lock or session ends before this time. */
   expiryMs = never
-  /** The runs that have changed since the last records, for those who bound a step's size. */
-  unstoredRuns = 0
+  /** An estimate of the next record of changes, for those who bound a step's size. */
+  unstoredBytes = 0
+  private lastReason = ''
+  private subscriptionBytes = 0
   private records: MachineRecord[] = []
-  private readonly changes = new Map<JobWindow, { kind: WindowChange['kind']; readonly runs: Set<JobRun> }>()
+  private readonly changes = new Map<JobWindow, Change>()
 
   constructor(id: string, facts: QueueFacts) {
     this.id = id
@@ -101,6 +115,11 @@ export class ShareGroup implements WindowOwner {
     return this.workers.size > 0 || this.members.size > 0
   }
 
+  get hasDying(): boolean {
+    for (const { counts } of this.windows()) if (counts.dying > 0) return true
+    return false
+  }
+
   get workerCount(): number {
     let count = this.members.size
     for (const id of this.workers.keys()) if (!this.members.has(id)) count++
@@ -108,16 +127,17 @@ export class ShareGroup implements WindowOwner {
   }
 
   get heapBytes(): number {
-    const topicNames = this.members.size * this.topics.size * Bytes.topicName
-    const people = this.workers.size * Bytes.worker + this.members.size * Bytes.member + topicNames
+    const people = this.workers.size * Bytes.worker + this.members.size * Bytes.member + this.subscriptionBytes
     return (
       Bytes.queue + this.windowCount * Bytes.window + this.openCount * Bytes.job + 2 * this.reasonCharacters + people
     )
   }
 
-  /** How many open jobs each window may have. */
-  get windowShare(): number {
-    return Math.max(queueLimits.minOpenJobs, Math.floor(queueLimits.openJobs / this.windowCount))
+  /** How many open jobs each window may have now. */
+  windowShare(budget: SharedBudget): number {
+    const { openJobs, minOpenJobs } = queueLimits
+    if (!budget.isFullFor(this.facts.payer)) return Math.max(minOpenJobs, Math.floor(openJobs / this.windowCount))
+    return Math.max(fewestOpenJobs, this.hasWorkers ? Math.floor(minOpenJobs / this.windowCount) : 0)
   }
 
   expireBy(steadyMs: number): void {
@@ -134,6 +154,16 @@ export class ShareGroup implements WindowOwner {
 
   storeMember(memberId: string): void {
     this.records.push(memberRecord(this.id, memberId, this.members.get(memberId)?.facts ?? null))
+    this.measureSubscriptions()
+  }
+
+  /** A member keeps its topics' names, also of those that don't exist, and the text of its assignment. */
+  private measureSubscriptions(): void {
+    this.subscriptionBytes = 0
+    for (const { facts } of this.members.values()) {
+      this.subscriptionBytes += facts.topics.reduce((sum, { length }) => sum + Bytes.topicName + 2 * length, 0)
+      this.subscriptionBytes += Bytes.assignedPartition * this.windowCount
+    }
   }
 
   /** Adds the missing windows of a topic, as far as the limit allows. Partitions that are added later begin at 0. */
@@ -148,7 +178,7 @@ export class ShareGroup implements WindowOwner {
       this.topics.set(topicId, windows)
       windows.push(window)
       this.windowCount++
-      this.cleared(window)
+      this.cleared(window, [])
     }
   }
 
@@ -162,25 +192,35 @@ export class ShareGroup implements WindowOwner {
   }
 
   changed(window: JobWindow, run?: JobRun): void {
-    let change = this.changes.get(window)
-    if (change === undefined) this.changes.set(window, (change = { kind: 'changed', runs: new Set() }))
-    this.touched.add(window)
-    if (run === undefined || change.runs.has(run)) return
-    change.runs.add(run)
-    this.unstoredRuns++
+    const { runs } = this.changeOf(window)
+    if (run === undefined) return
+    if (run.reason !== this.lastReason || runs.size === 0) this.unstoredBytes += 3 * run.reason.length
+    if (runs.size === 0) this.unstoredBytes += 3 * queueLimits.workerCharacters
+    this.lastReason = run.reason
+    if (!runs.has(run)) this.unstoredBytes += StoredBytes.run
+    runs.add(run)
   }
 
-  cleared(window: JobWindow): void {
-    this.changes.set(window, { kind: 'cleared', runs: new Set() })
+  private changeOf(window: JobWindow): Change {
     this.touched.add(window)
+    const known = this.changes.get(window)
+    if (known !== undefined) return known
+    this.unstoredBytes += StoredBytes.window + (this.changes.size > 0 ? 0 : StoredBytes.queue + 3 * this.id.length)
+    const change: Change = { kind: 'changed', runs: new Set() }
+    this.changes.set(window, change)
+    return change
+  }
+
+  cleared(window: JobWindow, locked: readonly JobRun[]): void {
+    const change = this.changeOf(window)
+    change.kind = 'cleared'
+    change.runs.clear()
     // Scans under way began at the old cursors. A negative ticket is cancelled.
     const { feed } = window
     feed.logTicket = -Math.abs(feed.logTicket)
     feed.dueTicket = -Math.abs(feed.dueTicket)
     feed.nextDueMs = feed.pollAtMs = 0
-    for (const { runs } of this.workers.values()) {
-      for (const [run, its] of runs) if (its === window) runs.delete(run)
-    }
+    for (const run of locked) this.workers.get(run.worker)!.runs.delete(run)
   }
 
   delete(): void {
@@ -192,8 +232,8 @@ export class ShareGroup implements WindowOwner {
 
   // ---- the log
 
-  get unstoredWindows(): number {
-    return this.changes.size
+  get hasMuchToStore(): boolean {
+    return this.unstoredBytes >= stepBytes
   }
 
   get hasUnstored(): boolean {
@@ -208,7 +248,7 @@ export class ShareGroup implements WindowOwner {
     if (windows.length > 0) records.push(changesRecord(this.id, this.totals, windows))
     this.records = []
     this.changes.clear()
-    this.unstoredRuns = 0
+    this.unstoredBytes = 0
     return records
   }
 
@@ -220,8 +260,7 @@ export class ShareGroup implements WindowOwner {
     for (const window of this.windows()) {
       const { topicId, partition, partitionId } = window
       for (let offset = -1; this.windowAt(window) === window; ) {
-        const first = window.indexOf(offset)
-        const runs = window.runs.slice(first, first + runsPerRecord)
+        const runs = window.runs.slice(offset, runsPerRecord)
         offset = runs.at(-1)?.endOffset ?? 0
         const change = { topicId, partition, partitionId, kind: 'changed', cursors: window.cursors, runs } as const
         yield changesRecord(this.id, this.totals, [change])
@@ -234,20 +273,25 @@ export class ShareGroup implements WindowOwner {
   load({ totals, windows, members }: StoredQueue, steadyMs: number): void {
     this.totals = { ...totals }
     for (const [id, facts] of members) this.members.set(id, { facts, seenMs: steadyMs, sent: '' })
-    for (const { topicId, partition, partitionId, cursors, runs } of windows.values()) {
+    // After a checkpoint, the log has the windows in any order.
+    const ascending = [...windows.values()].sort((one, other) => one.partition - other.partition)
+    for (const { topicId, partition, partitionId, cursors, runs } of ascending) {
       const window = new JobWindow(this, topicId, { partition, partitionId }, cursors)
       if (!this.topics.has(topicId)) this.topics.set(topicId, [])
       this.topics.get(topicId)![partition] = window
       this.windowCount++
       this.touched.add(window)
       window.load([...runs.values()])
-      for (const run of window.runs) {
+      for (const run of runs.values()) {
         if (run.state !== 'locked') continue
-        this.workerNamed(run.worker, steadyMs).runs.set(run, window)
+        const worker = this.workerNamed(run.worker, steadyMs)
+        if (worker.runs.size === 0 || ((run.takeNumber - worker.takeNumber) | 0) > 0) worker.takeNumber = run.takeNumber
+        worker.runs.set(run, window)
         run.lockedMs = steadyMs
         run.deadlineMs = steadyMs + Math.max(this.config.lockMs, run.lockMs)
       }
     }
+    this.measureSubscriptions()
     this.expireBy(steadyMs)
   }
 

@@ -1,5 +1,5 @@
 /**
- * Notifies front ends that queues have work. Idle workers wait in their front end, which keeps one request waiting here.
+ * Notifies front ends that queues have work. Idle workers wait in their front end, which parks one request here.
  * Runs on: shard workers. Touches: the queues' sets of watchers.
  */
 import { parkMs } from './messages.js'

@@ -14,11 +14,11 @@ import {
 } from '#core/coordinators/share/messages.js'
 import { isDelayed, keyHashOf } from '#core/storage/log/delayed-record.js'
 import type { RecordBatchView, RecordReader } from '#core/storage/log/record-batch.js'
-import { brokerAccount } from '../fair/account.js'
+import type { Account } from '../fair/account.js'
 import type { FrontEndServices } from '../front-end-services.js'
 import { offsetForTime } from '../reads/offset-for-time.js'
 import { AsyncGate } from '../shards/async-gate.js'
-import { brokerSender } from '../shards/sender.js'
+import { sharedSenderOf } from '../shards/sender.js'
 import { indexIn, type Piece } from './batch-cache.js'
 
 const waitMs = 30_000
@@ -135,30 +135,35 @@ export class LogScanner {
     if (order.kind === 'start') return { offset: await this.startOf(partitionId, order) }
     if (order.kind === 'due') return this.findDue(partitionId, order)
     if (order.maxRecords === 0) return this.boundsOf(partitionId, order)
+    const account = this.accountOf(order)
     const read = async (maxBytes: number, maxWaitMs: number): Promise<Partial<ScanResult>> => {
-      const options = { isCommitted, maxBytes, waitMs: maxWaitMs, sender: brokerSender, onWait }
+      const options = { isCommitted, maxBytes, waitMs: maxWaitMs, sender: sharedSenderOf({ account }), onWait }
       const piece = await queues.cache.read(partitionId, offset, options)
       if (piece.batches.length > 0) return this.findIn(piece, order)
       const { logStartOffset, endOffset } = piece
       if (offset <= endOffset) return { offset: Math.max(offset, logStartOffset), logStartOffset, endOffset }
       return this.beyondEnd(partitionId, order)
     }
-    return offset < order.endOffset
-      ? this.backlogs.run(brokerAccount, () => read(backlogBytes, 0))
-      : read(tailBytes, waitMs)
+    return offset < order.endOffset ? this.backlogs.run(account, () => read(backlogBytes, 0)) : read(tailBytes, waitMs)
+  }
+
+  /** Whoever created the queue pays, so that many queues on a large topic don't delay the scans of others. */
+  private accountOf({ payer }: ScanOrder): Account {
+    return this.services.accounts.named(payer)
   }
 
   private async findIn(piece: Piece, order: ScanOrder): Promise<Partial<ScanResult>> {
     const { queues, context } = this.services
     const findings = new Findings(order)
-    await context.router.turns.turn(brokerAccount, 'records')
+    const account = this.accountOf(order)
+    await context.router.turns.turn(account, 'records')
     for (let at = indexIn(piece, order.offset); at < piece.batches.length && !findings.isFull; at++) {
       const batch = piece.batches[at]!
       const { view } = batch
       if (view.isControl || view.recordCount === 0) findings.offset = view.lastOffset + 1
       else if (!order.hasDelays && !order.isOrdered && view.recordCount > view.lastOffsetDelta) findings.addBatch(view)
       else {
-        const open = queues.cache.open(piece, batch, brokerAccount)
+        const open = queues.cache.open(piece, batch, account)
         findings.addRecords((open instanceof Promise ? await open : open).readerFrom(findings.offset), view.lastOffset)
       }
     }
@@ -183,7 +188,8 @@ export class LogScanner {
     return {}
   }
 
-  private async startOf(partitionId: number, { start, isCommitted }: ScanOrder): Promise<number> {
+  private async startOf(partitionId: number, order: ScanOrder): Promise<number> {
+    const { start, isCommitted } = order
     const { questions, context } = this.services
     if (start === 'earliest') return (await questions.offsetAt(partitionId, -2)).offset
     const endOffset = isCommitted
@@ -193,7 +199,7 @@ export class LogScanner {
     const sinceMs = Math.max(0, Math.floor(context.loop.timeMs()) - startAgeMsOf(start)!)
     const { offset } = await offsetForTime(
       this.services,
-      { account: brokerAccount, isClosed: false },
+      { account: this.accountOf(order), isClosed: false },
       partitionId,
       sinceMs,
     )
@@ -204,7 +210,8 @@ export class LogScanner {
     const { keys, context } = this.services
     const { due: from, floorOffset, offset: belowOffset, maxRecords: limit } = order
     const untilMs = Math.floor(context.loop.timeMs())
-    const { entries, next, nextDueMs } = await keys.due(partitionId, { from, untilMs, floorOffset, belowOffset, limit })
+    const query = { from, untilMs, floorOffset, belowOffset, limit }
+    const { entries, next, nextDueMs } = await keys.of({ account: this.accountOf(order) }).due(partitionId, query)
     const ranges = entries.map(({ offset, dueMs: timeMs, keyHash }) => {
       return { offset, count: 1, timeMs, keyHash, isDelayed: true, isBatch: false }
     })
