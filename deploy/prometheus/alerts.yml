@@ -98,6 +98,46 @@ groups:
           summary: Group {{ $labels.group }} is {{ $value | humanizeDuration }} behind, and falls further behind.
           action: "streambus group describe {{ $labels.group }} says why, and what to do."
 
+      # The rules for queues leave out the instance, because a queue's series move with its coordinator.
+      - alert: StreamBusJobsWait
+        expr: >-
+          max by (job, queue) (streambus_queue_oldest_wait_seconds) > 300
+          and max by (job, queue) (streambus_queue_workers) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: A job of queue {{ $labels.queue }} has waited for {{ $value | humanizeDuration }}, although the queue has workers.
+          action: "streambus queue describe {{ $labels.queue }} names the job, and streambus queue why says what holds it up."
+
+      - alert: StreamBusQueueHasNoWorker
+        expr: >-
+          max by (job, queue) (streambus_queue_oldest_wait_seconds) > 300
+          and max by (job, queue) (streambus_queue_workers) == 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: Queue {{ $labels.queue }} has no worker, and a job has waited for {{ $value | humanizeDuration }}.
+          action: Start its workers, or read in their logs why they can't connect.
+
+      - alert: StreamBusQueueIsHeldUp
+        expr: max by (job, queue) (streambus_queue_problem) > 0
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: Queue {{ $labels.queue }} can't store its dead letters, or can't read its topic.
+          action: "streambus queue describe {{ $labels.queue }} names the cause."
+
+      # A series that is new counts from 0, so that the first losses of a queue aren't missed.
+      - alert: StreamBusJobsLost
+        expr: >-
+          max by (job, queue, outcome) (streambus_queue_finished_jobs_total{outcome=~"dropped|expired"})
+          - (max by (job, queue, outcome) (last_over_time(streambus_queue_finished_jobs_total[1h] offset 15m))
+          or 0 * max by (job, queue, outcome) (streambus_queue_finished_jobs_total)) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $value }} jobs of queue {{ $labels.queue }} ended as {{ $labels.outcome }} before they were done."
+          action: If they were dropped, give the queue a dead-letter topic. If they expired, raise the topic's retention or add workers.
+
       - alert: StreamBusRequestErrors
         expr: >-
           sum by (instance, kind) (rate(streambus_request_errors_total[5m]))

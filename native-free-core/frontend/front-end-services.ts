@@ -25,6 +25,7 @@ import { Accounts } from './fair/accounts.js'
 import { ConnectionFinder } from './figures/connection-finder.js'
 import type { Figures } from './figures/figures.js'
 import { LagSampler } from './figures/lag-sampler.js'
+import { QueueSampler } from './figures/queue-sampler.js'
 import { Searches } from './figures/searches.js'
 import type { Filters } from './reads/filters.js'
 import type { FrontEndMetrics } from './figures/front-end-metrics.js'
@@ -226,6 +227,7 @@ export class BaseServices<Context extends BaseOperationContext = BaseOperationCo
 export class FrontEndServices extends BaseServices<OperationContext> {
   readonly lags: GroupLags = new GroupLags(this)
   readonly lagSampler: LagSampler = new LagSampler(this)
+  readonly queueSampler: QueueSampler = new QueueSampler(this)
   readonly connections: ConnectionFinder = new ConnectionFinder(this)
   readonly clusterUsage: ClusterUsage = new ClusterUsage(this)
   readonly usageBoard = new UsageBoard(this.accounts, this.context.loop.nowMs())

@@ -11,14 +11,31 @@ import { edgesAround, flowReport, pipelineOf, refusalsIn } from '../support/pipe
 describe('the pipeline in a cluster', () => {
   let cluster: TestCluster
   let clients: Client[]
+  const names = Array.from({ length: 8 }, (_, index) => `jobs-${index}`)
+  const reported = () =>
+    Promise.all(
+      cluster.running.map(async ({ port }) => {
+        const text = await (await fetch(`http://127.0.0.1:${port}/metrics`)).text()
+        return text.match(/(?<=^streambus_queue_workers\{queue=")[^"]+/gm) ?? []
+      }),
+    )
+  const untilReportedOnce = () =>
+    until('each queue is reported once', async () => (await reported()).flat().sort().join() === names.join())
 
   before(async () => {
     cluster = await TestCluster.start()
     clients = await Promise.all([0, 1, 2].map((id) => connect({ server: cluster.url(id), clientName: `c${id}` })))
+    for (const name of names) await clients[0]!.queue(name, { partitions: 1 }).add(1)
   })
   after(async () => {
     await Promise.all(clients.map((client) => client.close()))
     await cluster.close()
+  })
+
+  it('has the queues of all brokers, each of which is in the metrics of one', async () => {
+    for (const client of clients)
+      for (const name of names) await edgesAround(client, name, `topic:${name} > queue:${name}`)
+    await untilReportedOnce()
   })
 
   it('has the writers, refusals, readers and flows of all brokers, and names one that is missing', async () => {
@@ -55,5 +72,6 @@ describe('the pipeline in a cluster', () => {
     await clients.pop()!.close()
     await cluster.stop(2)
     await until(async () => (await pipelineOf(clients[0]!, 'summary')).missingBrokers.join() === '2')
+    await untilReportedOnce()
   })
 })

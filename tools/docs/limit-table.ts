@@ -952,6 +952,12 @@ test: 'unit/http/http-api.test.ts > frees the seat',
       test: 'unit/gateway/connections.test.ts > are listed up to a limit',
     },
     {
+      what: "Queues in a broker's metrics, of those that it coordinates",
+      limit: `${fixedLimits.queuesInMetrics}, with 12 series each`,
+      effect: 'Queues that need a look come first. `streambus_queues_left_out` counts the others.',
+      test: 'unit/frontend/queue-figures.test.ts > has a limited number of queues',
+    },
+    {
       what: 'Groups whose lag a broker samples for the history, of those that it coordinates',
       limit: count(fixedLimits.sampledGroups),
       effect: 'The others have no history. Groups with members come first.',

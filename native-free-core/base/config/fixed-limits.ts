@@ -142,6 +142,8 @@ export const fixedLimits = {
   foundConnections: 1000,
   /** Groups whose lag a broker samples, of those that it coordinates. */
   sampledGroups: 100,
+  /** Queues in a broker's metrics, of those that it coordinates. */
+  queuesInMetrics: 200,
   /** Groups of the cluster whose lag of the last hour a broker remembers. */
   historyGroups: 500,
   /** Connections that admins are attached to. */

@@ -12,7 +12,7 @@ import { bitsOf, isWildcard, rightBits } from '#core/coordinators/common/acl-ind
 import { featureOfRight, moreRightsFeature } from '#core/coordinators/common/listed-rights.js'
 
 /** Features that a client can't assume the broker has. */
-const features: readonly string[] = ['filters', 'groups']
+const features: readonly string[] = ['filters', 'groups', 'queues']
 
 export const maxListedRights = 500
 const listed = new WeakMap<Principal, readonly string[]>()

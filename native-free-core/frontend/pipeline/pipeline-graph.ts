@@ -1,5 +1,5 @@
 /**
- * Joins writers, groups, flows and connectors into one graph, in which every edge begins or ends at a topic.
+ * Joins writers, groups, queues, flows and connectors into one graph, in which every edge begins or ends at a topic.
  * Runs on: main. Touches: nothing.
  */
 import { errorTable, type ErrorName } from '#core/base/errors/error-table.js'
@@ -11,8 +11,10 @@ import type {
   PipelineEdge,
   PipelineNode,
 } from '#core/wire/protocol/pipeline-documents.js'
+import { troubleOf } from '../figures/queue-trouble.js'
 import type { Reading } from '../groups/reading.js'
 import { configTopicOf, connectorPath, stateTopicOf, workerGroupOf } from './connector-summary.js'
+import type { QueueRow } from './seen-queues.js'
 import type { WriterRow } from './writers.js'
 
 export interface SeenWriter extends WriterRow {
@@ -25,6 +27,7 @@ export interface GraphSources {
   readonly writers: readonly SeenWriter[]
   /** By group and topic. */
   readonly readings: ReadonlyMap<string, ReadonlyMap<string, Reading>>
+  readonly queues: readonly QueueRow[]
   readonly connectors: readonly ConnectorSummary[]
   readonly flows: readonly FlowSummary[]
   /** The users and clients of each flow's processes. */
@@ -59,6 +62,7 @@ export class PipelineGraph {
     for (const flow of sources.flows) this.addFlow(flow)
     for (const connector of sources.connectors) this.addConnector(connector)
     for (const [group, topics] of sources.readings) for (const [topic, one] of topics) this.addReader(group, topic, one)
+    for (const queue of sources.queues) this.addQueue(queue)
     for (const writer of sources.writers) this.addWriter(writer)
   }
 
@@ -127,6 +131,20 @@ export class PipelineGraph {
     this.edge(from, id, { perS, lagMs, problem: stall })
   }
 
+  /** A queue has one rate and one oldest job, so those of its other topics are unknown. */
+  private addQueue(queue: QueueRow): void {
+    const { group, topics, deadLetterTopic, oldest, donePerS, deadPerS } = queue
+    const { shows } = this.sources
+    const trouble = troubleOf(queue)
+    const problem = queue.problem === '' ? (trouble === 'is behind' ? '' : trouble) : `${trouble}: ${queue.problem}`
+    const id = this.node('queue', aliasOf(group), aliasOf(group), '', problem)
+    for (const topic of topics.filter(shows)) {
+      const lagMs = oldest === null ? 0 : oldest.topic === topic ? oldest.waitedMs : -1
+      this.edge(this.topic(topic), id, { perS: topics.length === 1 ? donePerS : -1, lagMs, problem })
+    }
+    if (shows(deadLetterTopic)) this.edge(id, this.topic(deadLetterTopic), { perS: deadPerS })
+  }
+
   private addWriter(writer: SeenWriter): void {
     const { topic, perS, error, message, refusedAgeMs } = writer
     if (this.workerTopics.has(topic) || !this.sources.shows(topic)) return
@@ -136,11 +154,17 @@ export class PipelineGraph {
     this.edge(id, this.topic(topic), { perS, problem: isStuck ? `is refused: ${message || error}` : '' })
   }
 
-  /** A client that is named after a group is that group's program. Kafka Streams names its clients so. */
-  private producer({ user, client, isOther }: SeenWriter): string {
+  /**
+   * A client that is named after a group or a queue is its program. Kafka Streams names its clients so. Whoever adds a
+   * queue's jobs stays apart from its workers.
+   */
+  private producer({ topic, user, client, isOther }: SeenWriter): string {
     if (isOther) return this.node('producer', '', 'Other users')
     const ends = [client.length, ...Array.from(client.matchAll(/[-./ ]/g), ({ index }) => index).reverse()]
-    const id = ends.map((end) => `group:${client.slice(0, end)}`).find((one) => this.nodes.has(one))
+    const feeds = (one: string): boolean => one.startsWith('queue:') && this.edgesByEnds.has(`topic:${topic} ${one}`)
+    const id = ends
+      .flatMap((end) => [`group:${client.slice(0, end)}`, `queue:${client.slice(0, end)}`])
+      .find((one) => this.nodes.has(one) && !feeds(one))
     return id ?? this.node('producer', `${user}/${client}`, client || 'No name', user)
   }
 

@@ -5,7 +5,7 @@
 import { ByteReader } from '#core/base/bytes/byte-reader.js'
 import { ByteWriter } from '#core/base/bytes/byte-writer.js'
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
-import { isCount, isNumber, listOf, objectOf } from '#core/base/text/json-shape.js'
+import { isCount, isFlag, isNumber, listOf, maybe, objectOf } from '#core/base/text/json-shape.js'
 import * as codecs from '#core/wire/protocol/codecs.generated.js'
 import type * as documents from '#core/wire/protocol/pipeline-documents.js'
 import { type Principal, theBroker } from '../auth/principal.js'
@@ -18,12 +18,16 @@ import { configTopicOf, connectorPath, stateTopicOf, workerGroupOf } from './con
 import { byFlow, FlowReports, flowSummaryOf, isFlowReport, isGone, isString, type KeptReport } from './flow-reports.js'
 import { defaultCentre, neighbourhoodOf, type Reach } from './neighbourhood.js'
 import { isFinal, PipelineGraph, type SeenWriter } from './pipeline-graph.js'
+import { isQueueRow, type QueueRow, queueRowsOf, troubledOf, visiblePartOf } from './seen-queues.js'
 import { type WriterRow, Writers } from './writers.js'
 import type { Reading } from '../groups/reading.js'
 
 interface BrokerPart {
   readonly writers: readonly WriterRow[]
   readonly reports: readonly KeptReport[]
+  /** A release without queues leaves both out. */
+  readonly queues?: readonly QueueRow[]
+  readonly hasAllQueues?: boolean
 }
 
 /** With a topic, a broker adds the writers that have had no refusal, beginning with those of that topic. */
@@ -35,6 +39,8 @@ const reaches: Readonly<Record<'map' | 'neighbours', Reach>> = {
 }
 const maxRowsPerBroker = 2000
 const maxRefusals = 100
+const maxQueuesPerBroker = 1000
+const maxTroubledQueues = 100
 /** Their messages may quote a record. Those of other errors may name the writer. */
 const recordErrors = ['INVALID_RECORD', 'INVALID_TIMESTAMP', 'MESSAGE_TOO_LARGE']
 /** A flow whose group has been deleted is forgotten this long after its last report. One that can't start has none. */
@@ -54,6 +60,8 @@ export const pipelineQuery: BrokerQuery<Wanted, BrokerPart> = {
       }),
     ),
     reports: listOf(objectOf({ ...strings('name user client'), report: isFlowReport, ageMs: isNumber })),
+    queues: maybe(listOf(isQueueRow)),
+    hasAllQueues: maybe(isFlag),
   }),
   answer: (services, _, wanted) => services.pipeline.partHere(wanted),
 }
@@ -77,7 +85,13 @@ export class Pipeline {
     const nowMs = this.services.context.loop.nowMs()
     const rows = this.writers.rows(nowMs).filter(({ refused }) => topic !== null || refused > 0)
     rows.sort((one, other) => Number(other.topic === topic) - Number(one.topic === topic))
-    return { writers: rows.slice(0, maxRowsPerBroker), reports: this.flows.all(nowMs) }
+    const { queueSampler } = this.services
+    return {
+      writers: rows.slice(0, maxRowsPerBroker),
+      reports: this.flows.all(nowMs),
+      queues: queueRowsOf(queueSampler.own(), topic, maxQueuesPerBroker),
+      hasAllQueues: queueSampler.isWhole,
+    }
   }
 
   /** A connector or a flow that is missing is null, like one that the caller may not see. */
@@ -91,6 +105,7 @@ export class Pipeline {
       connectors: seen.connectors.map((one) => ({ ...one, gaps: [], tables: [] })),
       flows: seen.flows.map((one) => ({ ...one, steps: [] })),
       refusals: refusalsOf(seen.writers),
+      queues: seen.queues.flatMap(troubledOf).slice(0, maxTroubledQueues),
       connectorError: seen.connectorError,
       missingBrokers: seen.missingBrokers,
     } satisfies documents.PipelineSummary
@@ -125,8 +140,15 @@ export class Pipeline {
     const flows = [...flowClients].flatMap(([name, kept]) =>
       this.flowOf(kept, readings?.get(name), (topic) => may('describe', topic)),
     )
+    // Two brokers report a queue while its coordinator moves.
+    const queues = new Map(parts.flatMap((part) => part.queues ?? []).map((one) => [one.group, one]))
     return {
       writers,
+      queues: [...queues.values()]
+        .filter(({ group }) => authorize(principal, 'describe', 'group', group))
+        .map((one) => visiblePartOf(one, (topic) => may('describe', topic)))
+        .sort((one, other) => (one.group < other.group ? -1 : 1)),
+      hasAllQueues: parts.every(({ hasAllQueues }) => hasAllQueues !== false),
       connectors: readable.flatMap((one) => one.connectors),
       connectorError: readable.find(({ error }) => error !== '')?.error ?? '',
       flows: flows.sort((one, other) => (one.name < other.name ? -1 : 1)),
@@ -186,7 +208,7 @@ export class Pipeline {
       centre,
       nodes,
       edges: await Promise.all(explained),
-      isWhole: lags.isWhole,
+      isWhole: lags.isWhole && seen.hasAllQueues,
       missingBrokers: seen.missingBrokers,
     }
   }

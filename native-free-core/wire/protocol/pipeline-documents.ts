@@ -18,9 +18,19 @@ export interface PipelineSummary {
   readonly flows: readonly FlowSummary[]
   /** The newest first. */
   readonly refusals: readonly RefusedWrites[]
+  /** The queues that need a look. A release without queues leaves it out. */
+  readonly queues?: readonly TroubledQueue[]
   /** Why the connectors can't be read, or empty. */
   readonly connectorError: string
   readonly missingBrokers: readonly number[]
+}
+
+export interface TroubledQueue {
+  /** Its alias. */
+  readonly name: string
+  /** What is wrong, in a few words. */
+  readonly problem: string
+  readonly reason: string
 }
 
 export interface RefusedWrites {
@@ -117,7 +127,7 @@ export interface FlowSummary extends FlowShape {
   readonly lagMs: number
 }
 
-export type NodeKind = 'topic' | 'producer' | 'group' | 'flow' | 'connector'
+export type NodeKind = 'topic' | 'producer' | 'group' | 'queue' | 'flow' | 'connector'
 
 export interface PipelineNode {
   /** `KIND:NAME`. A connector's name is `NAME` or `GROUP/NAME`, and a producer's is `USER/CLIENT`. */
@@ -134,9 +144,9 @@ export interface PipelineNode {
 export interface PipelineEdge {
   readonly from: string
   readonly to: string
-  /** Records sent, or offsets committed. -1 while it is unknown. */
+  /** Records sent, offsets committed, or jobs done. -1 while it is unknown. */
   readonly perS: number
-  /** The age of the oldest unread record. -1 for a write, and while it is unknown. */
+  /** The age of the oldest unread record or waiting job. -1 for a write, and while it is unknown. */
   readonly lagMs: number
   /** Why it is stuck, or empty. */
   readonly problem: string
@@ -147,7 +157,7 @@ export interface PipelineMap {
   readonly centre: string
   readonly nodes: readonly PipelineNode[]
   readonly edges: readonly PipelineEdge[]
-  /** False while the broker is still measuring groups. */
+  /** False while the broker is still measuring groups or queues. */
   readonly isWhole: boolean
   readonly missingBrokers: readonly number[]
 }

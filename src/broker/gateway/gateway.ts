@@ -259,6 +259,7 @@ export class Gateway {
       isStopping: () => this.isStopping,
       worstGroups: (limit) => this.services.lags.worst(limit),
       connectors: () => this.services.pipeline.connectors.scrape(),
+      queues: () => this.services.queueSampler.own(),
       worstPartitions: (summary) => this.services.lags.worstPartitions(summary),
     })
     this.health.tlsExpiresAtMs = options.tls?.expiresAtMs

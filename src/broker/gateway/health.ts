@@ -7,6 +7,7 @@ import type { Principal } from '#core/frontend/auth/principal.js'
 import type { BrokerConfig } from '#core/base/config/broker-config.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { FrontEndMetrics } from '#core/frontend/figures/front-end-metrics.js'
+import { queueMetricsOf } from '#core/frontend/figures/queue-metrics.js'
 import type { Router } from '#core/frontend/router.js'
 import type { GroupLagSummary, PartitionLag } from '#core/wire/protocol/codecs.generated.js'
 import { renderPrometheus, type ScrapedSample, type ThreadMetrics } from '#core/threads/metrics/prometheus.js'
@@ -17,6 +18,7 @@ import { diskLevels, statusDocument } from './status-document.js'
 import type { LazyOidc } from '#core/frontend/oidc/lazy-oidc.js'
 import { configTopicOf } from '#core/frontend/pipeline/connector-summary.js'
 import type { ConnectorSummary } from '#core/wire/protocol/pipeline-documents.js'
+import type { QueueSummary } from '#core/wire/protocol/queue-documents.js'
 
 export interface HealthSources {
   readonly config: BrokerConfig
@@ -34,6 +36,8 @@ export interface HealthSources {
   readonly worstGroups: (limit: number) => readonly GroupLagSummary[]
   readonly worstPartitions: (summary: GroupLagSummary) => readonly PartitionLag[]
   readonly connectors: () => readonly ConnectorSummary[]
+  /** Returns the queues that this broker coordinates. */
+  readonly queues: () => readonly QueueSummary[]
 }
 
 /** Each group adds time series, whose number must not grow with the number of groups. */
@@ -161,6 +165,7 @@ export class Health {
         samples.push({ name: 'streambus_group_partition_lag_records', labels, value: one.lagRecords })
       }
     }
+    samples.push(...queueMetricsOf(this.sources.queues().filter(({ group }) => sees('group', group))))
     for (const { keys, settings } of this.sources.oidc.issuers)
       samples.push({
         name: 'streambus_oidc_issuer_down',

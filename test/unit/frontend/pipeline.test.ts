@@ -114,7 +114,7 @@ describe('the map of a pipeline', () => {
   const writes = (topic: string, client: string, more = {}) => {
     return { topic, user: 'ann', client, perS: 1, refused: 0, error: '', message: '', refusedAgeMs: -1, ...more }
   }
-  const empty = { writers: [], readings: new Map(), connectors: [], flows: [], flowClients: new Map() }
+  const empty = { queues: [], writers: [], readings: new Map(), connectors: [], flows: [], flowClients: new Map() }
   const graphOf = (sources: object) => new PipelineGraph({ ...empty, shows: () => true, ...sources })
   const reach = { depth: 5, neighbours: 10, nodes: fixedLimits.mapNodes }
 
