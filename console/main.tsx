@@ -36,6 +36,7 @@ const contents: Readonly<Record<string, Content>> = {
   '': { show: Overview },
   topics: { show: Topics, isFull: true },
   groups: { show: Groups },
+  queues: { show: later((all) => all.Queues, 'Queues') },
   pipeline: { show: later((all) => all.Pipeline, 'Pipeline') },
   backups: { show: later((all) => all.BackupsPage, 'Backups') },
   schemas: { show: later((all) => all.Schemas, 'Schemas') },

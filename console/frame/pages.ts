@@ -3,7 +3,7 @@
  * Runs on: browsers. Touches: nothing.
  */
 import { computed } from '@preact/signals'
-import { mayAdminister, me, seesGroups, seesTopics } from './session.js'
+import { mayAdminister, me, seesGroups, seesQueues, seesTopics } from './session.js'
 
 export interface PageRow {
   /** The first segment of the page's path, or empty for the overview. */
@@ -23,7 +23,7 @@ const rows: readonly PageRow[] = [
   { path: 'groups', name: 'Groups', key: 'g', isOpen: () => seesGroups.value },
   { path: 'pipeline', name: 'Pipeline', key: 'p', isOpen: () => seesTopics.value },
   { path: 'schemas', name: 'Schemas', key: 'm', isOpen: () => seesTopics.value },
-  { path: 'queues', name: 'Queues', key: 'q', isOpen: has('queues') },
+  { path: 'queues', name: 'Queues', key: 'q', isOpen: () => seesQueues.value },
   { path: 'connections', name: 'Connections', key: 'n' },
   { path: 'cluster', name: 'Cluster', key: 'c', isOpen: () => me.value?.seesBroker ?? false },
   { path: 'backups', name: 'Backups', key: 'b', isOpen: has('backups') },
@@ -44,6 +44,7 @@ export const builtPages = new Set([
   'audit',
   'topics',
   'groups',
+  'queues',
   'pipeline',
   'backups',
   'schemas',

@@ -6,8 +6,7 @@ import { useSignal } from '@preact/signals'
 import { useEffect, useLayoutEffect, useRef } from 'preact/hooks'
 import { aliasOf } from '#core/base/text/name-alias.js'
 import { visibleInLine } from '#core/base/text/safe-text.js'
-import { isQueue } from '#core/coordinators/common/group-page.js'
-import { listGroups, listTopics } from '../store/broker.js'
+import { listGroups, listQueues, listTopics } from '../store/broker.js'
 import { useAnswer } from '../store/answer.js'
 import { closeDialog, Modal, showDialog } from '../parts/dialog.js'
 import { prefer } from '../preferences.js'
@@ -16,7 +15,7 @@ import { countOf, rateText } from '../words.js'
 import { go, hrefOf } from './address.js'
 import { togglePause } from './clock.js'
 import { pages } from './pages.js'
-import { hasToken, may, seesGroups, seesTopics, signOut } from './session.js'
+import { hasToken, may, seesGroups, seesQueues, seesTopics, signOut } from './session.js'
 
 interface Entry {
   readonly kind: string
@@ -44,13 +43,15 @@ function actions(): Entry[] {
 function useEntries(text: string): Entry[] {
   const { answer } = useAnswer(
     async (client, signal) => {
-      if (text === '' || !seesTopics.peek()) return { topics: [], groups: [] }
+      if (text === '' || !seesTopics.peek()) return { topics: [], groups: [], queues: [] }
       const query = { query: text, sort: 'written', skip: 0, limit: maxTopics } as const
       const { items } = await listTopics(client, query, signal)
-      const { groups } = seesGroups.peek()
-        ? await listGroups(client, { prefix: text, after: '', limit: maxGroups }, signal)
-        : { groups: [] }
-      return { topics: items, groups }
+      const page = { prefix: text, after: '', limit: maxGroups }
+      const [{ groups }, { queues }] = await Promise.all([
+        seesGroups.peek() ? listGroups(client, page, signal) : { groups: [] },
+        seesQueues.peek() ? listQueues(client, page, signal) : { queues: [] },
+      ])
+      return { topics: items, groups, queues }
     },
     text,
     0,
@@ -67,18 +68,22 @@ function useEntries(text: string): Entry[] {
       note: writtenPerS < 0 ? '' : rateText(writtenPerS),
       run: () => go(hrefOf(['topics', name])),
     }))
-  const groups = (answer.value.value?.groups ?? []).map((info) => {
-    const name = aliasOf(info.group)
-    const [kind, page, who, nobody] = isQueue(info)
-      ? ['Queue', 'queues', 'worker', 'no worker']
-      : ['Group', 'groups', 'member', 'nobody reads']
-    const note = info.members === 0 ? nobody : countOf(info.members, who)
-    return { kind, name: visibleInLine(name), note, run: () => go(hrefOf([page, name])) }
-  })
+  const groups = (answer.value.value?.groups ?? []).map(({ group, members }) => ({
+    kind: 'Group',
+    name: aliasOf(group),
+    note: members === 0 ? 'nobody reads' : countOf(members, 'member'),
+    run: () => go(hrefOf(['groups', aliasOf(group)])),
+  }))
+  const queues = (answer.value.value?.queues ?? []).map(({ group, workers }) => ({
+    kind: 'Queue',
+    name: visibleInLine(aliasOf(group)),
+    note: workers === 0 ? 'no worker' : countOf(workers, 'worker'),
+    run: () => go(hrefOf(['queues', aliasOf(group)])),
+  }))
   const places = pages.value
     .filter(fits)
     .map(({ path, name, key }) => ({ kind: 'Page', name, note: `G ${key.toUpperCase()}`, run: () => go(`/${path}`) }))
-  return [...places, ...topics, ...groups.filter(fits), ...actions().filter(fits)].slice(0, maxEntries)
+  return [...places, ...topics, ...[...groups, ...queues, ...actions()].filter(fits)].slice(0, maxEntries)
 }
 
 export function Palette() {

@@ -43,6 +43,7 @@ export const mayAdminister: OwnRights['mayAdminister'] = (operation) => ownRight
 /** A principal with only the `metrics` role can read the broker's figures, but sees no topics or groups. */
 export const seesTopics = computed(() => may('describe', 'topic') || may('create', 'topic'))
 export const seesGroups = computed(() => may('describe', 'group') && me.value!.features.includes('groups'))
+export const seesQueues = computed(() => seesGroups.value && me.value!.features.includes('queues'))
 export const isInCluster = computed(() => me.value?.features.includes('cluster') ?? false)
 /** Stays the same while the connection is lost and comes back. */
 export const client = computed(() => ('client' in session.value ? session.value.client : undefined))

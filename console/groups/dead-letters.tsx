@@ -1,8 +1,10 @@
 /**
- * Shows why a group's dead letters failed, and sends them back to the group.
+ * Shows why the dead letters of a group or a queue failed, and sends them back to it.
  * Runs on: browsers. Touches: the broker.
  */
 import { useSignal } from '@preact/signals'
+import { aliasOf } from '#core/base/text/name-alias.js'
+import { visibleInLine } from '#core/base/text/safe-text.js'
 import type { Client } from '#src/client/browser.js'
 import {
   hasDeadLetters,
@@ -57,14 +59,14 @@ function Causes({ topic, causes }: DeadLetterTopic) {
     <Table
       label={`Why letters are in ${topic}`}
       columns={[
-        ['Why they failed', 'grow'],
+        ['Why they failed', 'words grow'],
         ['From', 'low'],
         ['Last one', 'num'],
         ['Letters', 'num'],
       ]}
       rows={causes.slice(0, maxCauses).map((cause) => [
         <a key="" href={hrefOf(['topics', topic, 'messages'], { from: cause.place })}>
-          {cause.reason}
+          {visibleInLine(cause.reason) || 'No reason was given'}
         </a>,
         cause.topic,
         `${spanText(Date.now() - timeHere(cause.newestMs))} ago`,
@@ -74,24 +76,39 @@ function Causes({ topic, causes }: DeadLetterTopic) {
   )
 }
 
-export function DeadLetterPanel({ group, topics }: { group: string; topics: readonly string[] }) {
+interface PanelProps {
+  readonly group: string
+  readonly topics: readonly string[]
+  /** Only a queue has it. The letters are counted again when it changes. */
+  readonly deadCount?: number
+}
+
+export function DeadLetterPanel({ group, topics, deadCount }: PanelProps) {
+  const isQueue = deadCount !== undefined
   const asked = useAnswer(
     (current, signal) => deadLettersOf(current, group, topics, signal),
-    `${group} ${topics.join(' ')}`,
+    `${group} ${topics.join(' ')} ${deadCount}`,
+    0,
+    isQueue,
   )
   const found = asked.answer.value.value ?? []
   const error = useSignal<unknown>(undefined)
-  const send = async (topic: string) => {
-    let sent = 0
+  /** The letters whose jobs their topic has deleted. */
+  const missing = useSignal(0)
+  const send = async (topic: string, toTopic = false) => {
+    let [sent, left] = [0, 0]
     try {
-      await sendBack(client.value!, topic, { group, onDone: () => sent++, isEnough: () => false })
+      const counters = { onDone: () => sent++, onMissing: () => left++ }
+      await sendBack(client.value!, topic, { group, toTopic, ...counters, isEnough: () => false })
       error.value = undefined
     } catch (thrown) {
       error.value = thrown
     }
+    missing.value = left
     asked.again()
     return `Sent ${exactText(sent)}`
   }
+  const maySend = (topic: string) => may('write', 'topic', topic) && (!isQueue || may('read', 'group', group))
   return (
     <>
       {found.map((one) => (
@@ -101,12 +118,23 @@ export function DeadLetterPanel({ group, topics }: { group: string; topics: read
             {countOf(one.count, 'dead letter')} in {one.topic}
           </h2>
           <Causes {...one} />
-          <p>Once the cause is fixed, send them back. Only this group gets them.</p>
-          <Command text={commandLine(`dead-letters redrive ${one.topic} --group ${quoted(group)}`)} />
-          {may('write', 'topic') && <Button onClick={() => send(one.topic)}>Send all back</Button>}
+          <p>Once the cause is fixed, send them back. Only this {isQueue ? 'queue' : 'group'} gets them.</p>
+          {aliasOf(group) === group && (
+            <Command text={commandLine(`dead-letters redrive ${one.topic} --group ${quoted(group)}`)} />
+          )}
+          {maySend(one.topic) && <Button onClick={() => send(one.topic)}>Send all back</Button>}
+          {missing.value > 0 && (
+            <>
+              <p class="warn" role="status">
+                {countOf(missing.value, 'letter')} stayed, because the topic has deleted the original. You can add a
+                copy of each letter that holds its record. Every reader of the topic then sees it.
+              </p>
+              <Button onClick={() => send(one.topic, true)}>Add copies to the topic</Button>
+            </>
+          )}
         </section>
       ))}
-      <Problem error={error.value} />
+      <Problem error={error.value ?? (isQueue ? asked.answer.value.error : undefined)} />
     </>
   )
 }

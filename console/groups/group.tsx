@@ -3,12 +3,11 @@
  * Runs on: browsers. Touches: the broker.
  */
 import { memberTag } from '#core/client/member-tag.js'
-import { isQueue } from '#core/coordinators/common/group-page.js'
 import type { PartitionLag } from '#core/wire/protocol/codecs.generated.js'
 import { aliasOf } from '#core/base/text/name-alias.js'
 import { deadLetterTopicsOf } from '#src/client/processing/dead-letter-reader.js'
 import { hrefOf, replace } from '../frame/address.js'
-import { may } from '../frame/session.js'
+import { may, seesQueues } from '../frame/session.js'
 import { Button, Command, commandLine } from '../parts/button.js'
 import { showDialog } from '../parts/dialog.js'
 import { Answered, Fact, Notice, Title } from '../parts/notice.js'
@@ -19,7 +18,7 @@ import {
   describeGroup,
   type GroupDescription,
   type GroupMember,
-  listGroups,
+  listQueues,
   type StoppedPartition,
   stoppedPartitions,
 } from '../store/broker.js'
@@ -179,11 +178,12 @@ export function TopicLinks({ topics }: { topics: readonly string[] }) {
   )
 }
 
-/** A queue has its name among the groups, so its address here leads to its own page. */
+/** Kafka's users know a queue as a share group, so its name leads to its own page from here too. */
 function NoGroup({ name }: { name: string }) {
   useAnswer(async (client, signal) => {
-    const [first] = (await listGroups(client, { prefix: name, after: '', limit: 1 }, signal)).groups
-    if (first?.group === name && isQueue(first)) replace(hrefOf(['queues', aliasOf(name)]))
+    if (!seesQueues.peek()) return
+    const [first] = (await listQueues(client, { prefix: name, after: '', limit: 1 }, signal)).queues
+    if (first?.group === name) replace(hrefOf(['queues', aliasOf(name)]))
   }, name)
   return (
     <Notice title="There is no group of this name" text="It may have been deleted, or never committed a position.">

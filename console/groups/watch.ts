@@ -2,7 +2,6 @@
  * Polls the lag of groups while a page shows them. The readings are kept until the tab is closed.
  * Runs on: browsers. Touches: the broker.
  */
-import { firstConsumerGroups, isQueue } from '#core/coordinators/common/group-page.js'
 import type { PartitionLag } from '#core/wire/protocol/codecs.generated.js'
 import { type Client, StreamBusError } from '#src/client/browser.js'
 import { groupLags, listGroups, type StoppedPartition, stoppedPartitions } from '../store/broker.js'
@@ -82,14 +81,12 @@ export interface GroupRows {
 }
 
 export async function fetchGroupRows(client: Client, prefix: string, signal: AbortSignal): Promise<GroupRows> {
-  const { groups, hasMore } = await firstConsumerGroups(maxGroups, (page) =>
-    listGroups(client, { prefix, ...page }, signal),
-  )
+  const { groups, next } = await listGroups(client, { prefix, after: '', limit: maxGroups }, signal)
   if (groups.length > maxLive) await fetchWorstGroups(client, prefix, maxGroups, signal)
   const rows = groups.map(({ group, members }) => rowOf(group, members)).sort(inOrder)
   const live = await Promise.all(rows.slice(0, maxLive).map((row) => withPartitions(client, row, signal)))
   const known = live.filter((row) => row !== undefined).sort(inOrder)
-  return { rows: [...known, ...rows.slice(maxLive)], hasMore }
+  return { rows: [...known, ...rows.slice(maxLive)], hasMore: next !== '' }
 }
 
 function rowOf(group: string, memberCount: number): GroupRow {
@@ -135,7 +132,7 @@ async function membersOf(client: Client, signal: AbortSignal): Promise<ReadonlyM
   let after = ''
   do {
     const { groups, next } = await listGroups(client, { prefix: '', after, limit: 0 }, signal)
-    for (const one of groups) if (one.members > 0 && !isQueue(one)) found.set(one.group, one.members)
+    for (const { group, members } of groups) if (members > 0) found.set(group, members)
     after = next
   } while (after !== '')
   return found

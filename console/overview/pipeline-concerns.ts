@@ -1,10 +1,11 @@
 /**
- * What needs attention among connectors, flows and refused writes.
+ * What needs attention among connectors, flows, queues and refused writes.
  * Runs on: browsers. Touches: nothing.
  */
 import { visibleInLine } from '#core/base/text/safe-text.js'
 import { workerGroupOf } from '#core/frontend/pipeline/connector-summary.js'
 import type { PipelineSummary } from '#core/wire/protocol/pipeline-documents.js'
+import { hrefOf } from '../frame/address.js'
 import { connectorHref, flowHref } from '../store/pipeline.js'
 import { capital, countOf, numberWord, roughSpanText } from '../words.js'
 import type { Concern, PipelineFindings } from './verdict.js'
@@ -21,10 +22,12 @@ function concernOf(name: string, href: string, fact: string, reason: string): Co
   return { name: visibleInLine(name), href, fact, detail, sinceMs: 0 }
 }
 
-export function pipelineFindingsOf({ connectors, flows, refusals, connectorError }: PipelineSummary): PipelineFindings {
+export function pipelineFindingsOf(summary: PipelineSummary): PipelineFindings {
+  const { connectors, flows, queues = [], refusals, connectorError } = summary
   const parts = [
     ...connectors.map((one) => ({ ...one, kind: 'connector', href: connectorHref(one) })),
     ...flows.map((one) => ({ ...one, kind: 'flow', href: flowHref(one.name) })),
+    ...queues.map((one) => ({ ...one, kind: 'queue', href: hrefOf(['queues', one.name]) })),
   ]
   const failing = parts.filter(({ problem }) => problem !== '')
   const paused = connectors.filter(({ problem, target }) => problem === '' && target === 'PAUSED')

@@ -51,6 +51,16 @@ function TopicChoice(): JSX.Element {
   )
 }
 
+/** A queue usually has the name of its topic. */
+function EdgeEnd({ node }: { node: PipelineNode }): JSX.Element {
+  return (
+    <>
+      {node.kind === 'queue' && 'queue '}
+      <NodeLink node={node} />
+    </>
+  )
+}
+
 function Edges({ map: { nodes, edges } }: { map: PipelineMap }): JSX.Element {
   const nodeOf = (id: string): PipelineNode => nodes.find((node) => node.id === id)!
   const stuck = edges.filter(({ problem }) => problem !== '')
@@ -60,7 +70,7 @@ function Edges({ map: { nodes, edges } }: { map: PipelineMap }): JSX.Element {
     <section>
       {told.map((edge) => (
         <p key={`${edge.from} ${edge.to}`} class="reason bad">
-          <NodeLink node={nodeOf(programOf(edge))} /> {visibleInLine(edge.problem)}
+          <EdgeEnd node={nodeOf(programOf(edge))} /> {visibleInLine(edge.problem)}
         </p>
       ))}
       <h2>Edges</h2>
@@ -73,8 +83,8 @@ function Edges({ map: { nodes, edges } }: { map: PipelineMap }): JSX.Element {
           ['Lag', 'words grow'],
         ]}
         rows={[...stuck, ...edges.filter((edge) => !stuck.includes(edge))].map(({ from, to, perS, lagMs, problem }) => [
-          <NodeLink key="" node={nodeOf(from)} />,
-          <NodeLink key="" node={nodeOf(to)} />,
+          <EdgeEnd key="" node={nodeOf(from)} />,
+          <EdgeEnd key="" node={nodeOf(to)} />,
           rateText(perS),
           problem === '' ? (
             lagText(lagMs)
@@ -109,11 +119,11 @@ function Shown({ map }: { map: PipelineMap }): JSX.Element {
     <>
       <MapCaveat missingBrokers={map.missingBrokers} />
       <Drawing map={map} />
-      {!isWhole && <p class="note">The broker is still looking at the groups.</p>}
+      {!isWhole && <p class="note">The broker is still looking at the groups and queues.</p>}
       {edges.length > 0 ? (
         <Edges map={map} />
       ) : (
-        <p class="note">Nobody has written to it in the last hour, and no group reads it.</p>
+        <p class="note">Nobody has written to it in the last hour, and no group or queue reads it.</p>
       )}
     </>
   )

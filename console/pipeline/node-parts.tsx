@@ -12,6 +12,7 @@ import { capital, none, spanText } from '../words.js'
 function pageOf({ id, kind, name, detail }: PipelineNode): string {
   if (kind === 'topic') return hrefOf(['topics', name])
   if (kind === 'group') return hrefOf(['groups', name])
+  if (kind === 'queue') return hrefOf(['queues', name])
   if (kind === 'flow') return flowHref(name)
   if (kind === 'connector') return connectorHref({ name, group: id.slice('connector:'.length, -name.length - 1) })
   return detail === '' ? '' : hrefOf(['connections'], { q: id.endsWith('/') ? detail : name })

@@ -30,7 +30,7 @@ const maxAclPages = 10
 function Neighbours({ map, end }: { map: PipelineMap; end: 'from' | 'to' }): JSX.Element {
   const edges = map.edges.filter((edge) => edge[end === 'from' ? 'to' : 'from'] === map.centre)
   const [title, nobody] =
-    end === 'from' ? ['Writers', 'Nobody has written in the last hour.'] : ['Readers', 'No group reads it.']
+    end === 'from' ? ['Writers', 'Nobody has written in the last hour.'] : ['Readers', 'No group or queue reads it.']
   return (
     <section>
       <h2>{title}</h2>

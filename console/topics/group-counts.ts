@@ -4,7 +4,6 @@
  * Runs on: browsers. Touches: the broker.
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
-import { isQueue } from '#core/coordinators/common/group-page.js'
 import type { Client } from '#src/client/exports.js'
 import { partialGroupLag } from '../groups/partial-lag.js'
 import { listGroups, listQueues } from '../store/broker.js'
@@ -21,15 +20,19 @@ const maxGroups = 200
 const maxPartitions = 10_000
 const groupsAtOnce = 4
 
-export async function countGroups(client: Client, signal: AbortSignal): Promise<GroupCounts> {
-  const { groups: listed, next } = await listGroups(client, { prefix: '', after: '', limit: maxGroups }, signal)
+export async function countGroups(
+  client: Client,
+  signal: AbortSignal,
+  { withQueues = false } = {},
+): Promise<GroupCounts> {
+  const page = { prefix: '', after: '', limit: maxGroups }
+  const [{ groups, next }, { queues, next: nextQueue }] = await Promise.all([
+    listGroups(client, page, signal),
+    withQueues ? listQueues(client, page, signal) : { queues: [], next: '' },
+  ])
   const byTopic = new Map<string, number>()
   const count = (topic: string) => byTopic.set(topic, (byTopic.get(topic) ?? 0) + 1)
-  const groups = listed.filter((one) => !isQueue(one))
-  if (groups.length < listed.length) {
-    const { queues } = await listQueues(client, { prefix: '', after: '', limit: maxGroups }, signal)
-    for (const topic of queues.flatMap(({ topics }) => topics)) count(topic)
-  }
+  for (const topic of queues.flatMap(({ topics }) => topics)) count(topic)
   let partitionCount = 0
   for (let start = 0; start < groups.length; start += groupsAtOnce) {
     if (partitionCount >= maxPartitions) return { byTopic, isWhole: false }
@@ -39,7 +42,7 @@ export async function countGroups(client: Client, signal: AbortSignal): Promise<
       for (const topic of new Set(partitions.map((one) => one.topic))) count(topic)
     }
   }
-  return { byTopic, isWhole: next === '' }
+  return { byTopic, isWhole: next === '' && nextQueue === '' }
 }
 
 async function partitionsOf(client: Client, group: string, signal: AbortSignal) {

@@ -11,7 +11,7 @@ import { timeHere } from '../store/live.js'
 import { useServerList } from '../store/server-list.js'
 import { address, hrefOf, keep } from '../frame/address.js'
 import { nowMs } from '../frame/clock.js'
-import { isInCluster, may } from '../frame/session.js'
+import { isInCluster, may, seesQueues } from '../frame/session.js'
 import { Button } from '../parts/button.js'
 import { showDialog } from '../parts/dialog.js'
 import { Notice, Title } from '../parts/notice.js'
@@ -129,7 +129,11 @@ export function Topics() {
     (client, skip, limit, signal) => rowsOf(client, { query: text.trim(), sort, skip, limit }, signal),
     listKey,
   )
-  const groups = useAnswer(countGroups, '', groupsRefreshMs).answer.value
+  const groups = useAnswer(
+    (client, signal) => countGroups(client, signal, { withQueues: seesQueues.peek() }),
+    '',
+    groupsRefreshMs,
+  ).answer.value
   const found = list.newest.value
   const isPart = found !== undefined && found.total < found.all
   const count = isPart ? `${exactText(found.total)} of ${exactText(found.all)}` : countOf(found?.all ?? 0, 'topic')

@@ -1,0 +1,45 @@
+/**
+ * The words for a queue's state, which the list and the queue's page share.
+ * Runs on: browsers. Touches: nothing.
+ */
+import type { JSX } from 'preact'
+import { troubleOf } from '#core/frontend/figures/queue-trouble.js'
+import type { JobCounts, QueueSummary } from '#core/wire/protocol/queue-documents.js'
+import { countText } from '../words.js'
+
+export const states = ['waiting', 'delayed', 'running', 'retrying', 'dying'] as const
+
+/** While a queue hasn't read all of a topic with delays, only the sum of these two is right. */
+export function JobCount({
+  of,
+  state,
+  isEstimate,
+}: {
+  of: JobCounts
+  state: keyof JobCounts
+  isEstimate: boolean
+}): JSX.Element {
+  return (
+    <>
+      {isEstimate && (state === 'waiting' || state === 'delayed') && <i>about </i>}
+      {countText(of[state])}
+    </>
+  )
+}
+
+function stateOf(queue: QueueSummary): readonly [text: string, tone: string] {
+  const { waiting, delayed, running, retrying, dying, workers } = queue
+  const trouble = troubleOf(queue)
+  if (trouble === 'is held up') return ['Held up', 'bad']
+  if (queue.topics.length === 0) return ['No topic that you may see', 'calm']
+  if (trouble === 'is behind') return ['Behind', 'warn']
+  if (waiting > 0 && workers === 0) return ['Jobs wait, and there is no worker', trouble && 'warn']
+  if (waiting + running + dying > 0) return ['Working', '']
+  if (retrying > 0) return ['Failed jobs wait for their next attempt', '']
+  return [delayed > 0 ? 'No job is due yet' : 'No jobs', 'calm']
+}
+
+export function QueueState({ queue }: { queue: QueueSummary }): JSX.Element {
+  const [text, tone] = stateOf(queue)
+  return <span class={`lag ${tone}`}>{text}</span>
+}
