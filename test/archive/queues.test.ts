@@ -173,9 +173,47 @@ describe('queues in the archive', () => {
     await us.admin.resetOffsets('gone', 'earliest', { topic: 'gone' })
     await switchOver(us, eu)
     expect(await countsOf(eu)).to.deep.equal({ ...restored, waiting: 0, done: 4 })
-    const kinds = (await eu.admin.listGroups()).map(({ group, kind }) => `${group} ${kind === 'share'}`)
-    expect(kinds).to.include.members(['gone false', 'mails true'])
+    expect((await eu.admin.listGroups()).map(({ group }) => group)).to.deep.equal(['gone'])
+    expect(await failureOf(eu.client.queue('gone').describe())).to.include('is a consumer group')
     await eu.client.queue('mails').add('back')
     expect(await work(eu, 1)).to.deep.equal(['back 1'])
+  })
+
+  it('come back in a forced promotion, with a letter for each job that the point counts as dead', async () => {
+    const start = (name: string, peer: string) => stage.start(name, { peerArchiveUrl: archiveOf(peer) })
+    const [east, west] = await Promise.all([start('east', 'west'), start('west', 'east')])
+    const jobs = east.client.queue<number>('jobs')
+    const stop = new AbortController()
+    const working = jobs.work({ ...quiet, retry: false, signal: stop.signal }, () =>
+      Promise.reject(new Error('refused')),
+    )
+    const adding = (async () => {
+      for (let number = 0; !stop.signal.aborted; number++) await jobs.add(number)
+    })()
+    const ended = Promise.allSettled([working, adding])
+    await until('letters', async () => (await countsOf(east, 'jobs').catch(() => nothing)).dead > 10)
+    const { timeMs } = await east.point()
+    await west.manage('follow')
+    await until('the standby catches up', () => west.status().region.followedMs >= timeMs)
+    // The standby takes a point that was cut while jobs were added and failed.
+    await west.manage('promote')
+    await until('a primary', () => west.status().region.role === 'primary')
+    stop.abort()
+    await east.close()
+    await ended
+    const seen = new Set<string>()
+    const again = new AbortController()
+    const finishing = west.client
+      .queue('jobs')
+      .work({ ...quiet, signal: again.signal }, (job) => seen.add(`${job.value}`))
+    const added = (await west.read('jobs')).map(([, value]) => value)
+    await until('each job has run here, or is a letter', async () => {
+      const letters = new Set((await west.read('jobs.dead')).map(([, value]) => value))
+      return added.every((value) => seen.has(value!) || letters.has(value))
+    })
+    again.abort()
+    await finishing
+    expect(added).to.have.length.above(10)
+    expect(await countsOf(west, 'jobs')).to.include({ expired: 0 })
   })
 })
