@@ -34,6 +34,7 @@ import { tracingLimits } from '#core/base/config/tracing-limits.js'
 import { maxRefusedNames } from '#core/frontend/auth/audit.js'
 import { maxListedRights } from '#core/frontend/operations/describe-session.js'
 import { ecosystemLimits } from './ecosystem-limits.js'
+import { queueLimitRows } from './queue-limit-rows.js'
 
 export interface LimitRow {
   /** What grows. */
@@ -1490,5 +1491,6 @@ test: 'unit/http/http-api.test.ts > frees the seat',
       test: 'unit/archive/catalog.test.ts > remembers a limited number of deleted topics',
     },
   ],
+  'Work queues': queueLimitRows,
   ...ecosystemLimits,
 }
