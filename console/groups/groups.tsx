@@ -85,7 +85,7 @@ function AllGroups() {
           ) : text.trim() === '' ? (
             <Notice
               title={me.value?.isAdmin ? 'No groups yet' : 'No groups that you may see'}
-              text="Consumers that share their work form a group. It appears here when the first one starts. Queues have their own page."
+              text="Consumers that share their work form a group. It appears here when the first one starts."
             />
           ) : (
             <Notice title={`No group’s name begins with “${text}”`}>

@@ -55,7 +55,10 @@ function NoQueues(): JSX.Element {
   return (
     <Notice
       title={me.value?.isAdmin ? 'No queues yet' : 'No queues that you may see'}
-      text="A queue hands single jobs to any number of workers, with delays, retries and dead letters. It appears here when a program first uses client.queue(), or one of Kafka’s share consumers starts."
+      text={
+        'A queue hands single jobs to any number of workers, with delays, retries and dead letters. It appears here ' +
+        'when a program first uses client.queue(), or one of Kafka’s share consumers starts.'
+      }
     >
       {me.value?.isAdmin && <Command text={`echo hello | ${commandLine('queue add emails')}`} />}
     </Notice>
