@@ -151,7 +151,9 @@ describe("Kafka's own tools", () => {
 
   it('consume at full speed in a share group', async () => {
     await tool('kafka.admin.ConfigCommand', '--group fast --alter --add-config share.auto.offset.reset=earliest')
-    const text = await tool('ShareConsumerPerformance', '--topic orders --group fast --threads 2 --num-records 50000')
+    // Its timeout limits the whole run.
+    const options = '--topic orders --group fast --threads 2 --num-records 50000 --timeout 100000'
+    const text = await tool('ShareConsumerPerformance', options)
     expect(Number(/, (\d+), \d+\n/.exec(text)?.[1]), text).to.be.at.least(50_000)
   })
 

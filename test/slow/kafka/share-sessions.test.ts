@@ -110,6 +110,17 @@ describe('share sessions', () => {
     expect(await lagOf('ranges')).to.equal(most / 2)
   })
 
+  it('accept all of a partition or nothing, and ignore what is below the start offset', async () => {
+    const { fetch } = await memberOf('twice')
+    await admin.produce('twice', batchOf(['a', 'b', 'c']))
+    await fetch(30_000)
+    const codeOf = async (batches: Batch[]) => (await fetch(0, batches, 0)).partition!.acknowledgeErrorCode
+    expect(await codeOf(accepted(1))).to.equal(0)
+    expect(await codeOf(accepted(0, 1))).to.equal(errorTable.INVALID_RECORD_STATE.code)
+    expect(await lagOf('twice')).to.equal(2)
+    expect([await codeOf(accepted(0)), await codeOf(accepted(0, 2)), await lagOf('twice')]).to.deep.equal([0, 0, 0])
+  })
+
   it('get no records above their quota, but still acknowledge', async () => {
     const { fetch } = await memberOf('slow')
     const limit = (rate: number | null) =>

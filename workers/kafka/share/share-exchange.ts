@@ -220,9 +220,20 @@ export class ShareExchange {
       else answer.acquiredRecords.push({ firstOffset: offset, lastOffset: offset + count - 1, deliveryCount })
       this.call.caller.traffic.sentRecords += count
     }
-    answer.records = batches.length === 1 ? batches[0]! : Buffer.concat(batches)
+    answer.records = joined(batches)
     return answer.records.length
   }
+}
+
+/** Whole batches usually follow each other in the cache, and then need no copy. */
+function joined(batches: readonly Uint8Array[]): Uint8Array {
+  const { buffer, byteOffset } = batches[0]!
+  let end = byteOffset
+  for (const batch of batches) {
+    if (batch.buffer !== buffer || batch.byteOffset !== end) return Buffer.concat(batches)
+    end += batch.length
+  }
+  return new Uint8Array(buffer, byteOffset, end - byteOffset)
 }
 
 function refuse(answer: Answer, { errorCode, errorMessage }: KafkaOutcome): void {
