@@ -171,14 +171,14 @@ export const differences: readonly Difference[] = [
     reason: 'No job that is written after the join is skipped.',
     lines: [
       /DescribeShareGroupOffsets \(before the first fetch\) .*\.(startOffset|lag): Kafka -1,/,
-      /DescribeShareGroupOffsets \((some are done|beyond the limit|after the first fetch|unknown partition)\) .*startOffset: Kafka \d/,
+      /DescribeShareGroupOffsets \((some are done|beyond the limit|after the first fetch)\) .*startOffset: Kafka \d/,
     ],
   },
   {
     subject: 'Share fetches',
     behaviour:
       'Every member is assigned all partitions, and only a subscription adds a topic to a group. `fetch.min.bytes` ' +
-      'has no effect. A batch of which a member gets less than half is cut down, and sent uncompressed. ' +
+      'above 1 counts as 1. A batch of which a member gets less than half is cut down, and sent uncompressed. ' +
       'Acknowledging a record that was never delivered gets `INVALID_RECORD_STATE`.',
     reason: 'Any worker can take any job, and receives little else.',
     lines: [

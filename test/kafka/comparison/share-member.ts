@@ -56,9 +56,13 @@ export class ShareMember {
     return this.player.ask('ShareGroupHeartbeat', title, { ...this.name, memberEpoch: this.memberEpoch, ...fields })
   }
 
-  /** Waits for records. */
-  take(title: string, fields: Partial<kafka.ShareFetchRequest> & Options = {}) {
-    return this.fetch(title, { maxWaitMs: 20_000, ...fields })
+  /** Fetches until there are records. One long wait won't do, because Kafka doesn't always end it for released ones. */
+  take(title: string, fields: Partial<kafka.ShareFetchRequest> & Options = {}): Promise<unknown> {
+    return until(`${this.name.memberId} gets records: ${title}`, async () => {
+      delete this.player.transcript[`ShareFetch (${title})`]
+      const { responses } = await this.fetch(title, fields)
+      return responses.some(({ partitions }) => partitions.some(({ acquiredRecords }) => acquiredRecords.length > 0))
+    })
   }
 
   async fetch(title: string, fields: Partial<kafka.ShareFetchRequest> & Options = {}) {

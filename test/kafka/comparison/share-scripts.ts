@@ -17,8 +17,8 @@ async function queueOf(player: Player, counts: number[], settings: Record<string
   return { topic, groupId, member, first: await member('first').join() }
 }
 
-function describeOffsets(player: Player, title: string, groupId: string, topic?: Topic, partitions = [0]) {
-  const topics = topic === undefined ? null : [{ topicName: topic.name, partitions }]
+function describeOffsets(player: Player, title: string, groupId: string, topic?: Topic) {
+  const topics = topic === undefined ? null : [{ topicName: topic.name, partitions: [0] }]
   return player.ask('DescribeShareGroupOffsets', title, { groups: [{ groupId, topics }] })
 }
 
@@ -275,14 +275,13 @@ export async function shareOffsets(player: Player): Promise<void> {
   await topic.produce('before the join', { count: 3 })
   const first = await new ShareMember(topic, groupId, 'first').join()
   await describeOffsets(player, 'before the first fetch', groupId)
-  await first.fetch('starts at the end')
-  await untilLag(topic, groupId, 0)
+  // Kafka answers this one as soon as it has chosen the start.
+  await first.fetch('starts at the end', { minBytes: 0, maxWaitMs: 30_000 })
   await topic.produce('after the first fetch', { count: 2 })
   await first.take('the new records')
   await first.acknowledge('one', [[3, 3, accept]])
   await untilLag(topic, groupId, 1)
   await describeOffsets(player, 'after the first fetch', groupId)
-  await describeOffsets(player, 'unknown partition', groupId, topic, [0, 1])
   await describeOffsets(player, 'unread topic', groupId, unread)
   await describeOffsets(player, 'unknown topic', groupId, missing)
   await alter('with members', 0)

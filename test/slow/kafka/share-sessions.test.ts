@@ -54,7 +54,7 @@ describe('share sessions', () => {
     const fetch = async (maxWaitMs: number, acknowledgementBatches: Batch[] = [], maxRecords = 5000) => {
       const topics = [{ topicId, partitions: [{ partitionIndex: 0, partitionMaxBytes: 0, acknowledgementBatches }] }]
       const request = { ...member, shareSessionEpoch: epoch++, topics, maxWaitMs, maxRecords, maxBytes: 1 << 20 }
-      const { errorCode, throttleTimeMs, responses } = await client.ask('ShareFetch', request)
+      const { errorCode, throttleTimeMs, responses } = await client.ask('ShareFetch', { ...request, minBytes: 1 })
       return { errorCode, throttleTimeMs, partition: responses[0]?.partitions[0] }
     }
     await fetch(0)

@@ -249,7 +249,7 @@ const kafkaCalls: readonly Row[] = [
   ],
   ['read group', 'ShareFetch ShareAcknowledge', { shareSessionEpoch: -1, topics: [] }],
   ['read group + read topic', 'ShareFetch', { groupId: gone, byId: true }],
-  ['read group + read topic', 'ShareGroupHeartbeat', { memberEpoch: 1, subscribedTopicNames: [name] }],
+  [`read group + ${named('read')}`, 'ShareGroupHeartbeat', { memberEpoch: 1, subscribedTopicNames: [name] }],
   ['read group + read topic', 'AlterShareGroupOffsets', { groupId: 'shop.z', topics: shared }],
   ['delete group + read topic', 'DeleteShareGroupOffsets', { groupId: 'shop.idle', topics: shared }],
   ['describe transaction', 'FindCoordinator DescribeTransactions', { keyType: 1, transactionalIds: [name] }],

@@ -101,7 +101,8 @@ export class ShareExchange {
     const { broker, caller } = this.call
     const { from, hasMoved } = this.select(session)
     if (from.length === 0 || request.maxRecords <= 0) return this.settle()
-    let waitMs = hasMoved ? 0 : Math.max(0, Math.min(request.maxWaitMs, broker.config.maxFetchWaitMs))
+    const mayWait = !hasMoved && request.minBytes > 0
+    let waitMs = mayWait ? Math.max(0, Math.min(request.maxWaitMs, broker.config.maxFetchWaitMs)) : 0
     const { quota } = caller
     if (quota?.mayRead(() => undefined) === false) {
       const untilMs = performance.now() + waitMs

@@ -70,7 +70,7 @@ async function run(call: ListenerCall, session: ShareSession, epoch: number, wor
 }
 
 export const shareFetch = listenerApi(kafka.shareFetchMessage, {
-  note: 'From the leader. It answers as soon as there is a record, whatever `MinBytes` says.',
+  note: 'From the leader. Any `MinBytes` above 0 counts as 1.',
   async handle(request, call) {
     const { shareSessionEpoch: epoch } = request
     const session = refusedOr(() => sessionOfFetch(call, request))

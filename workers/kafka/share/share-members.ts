@@ -41,6 +41,7 @@ function checkHeartbeat({ broker, caller }: ListenerCall, request: kafka.ShareGr
     if (name.length > textCharacters) throw invalid(`${shown(name)} is too long for the name of a topic`)
     // A subscription makes the broker read the topic for the group.
     if (memberEpoch >= 0) rights.enforce(caller, rowOf('Fetch'), name)
+    rights.enforce(caller, rowOf('DescribeTopic'), name)
   }
 }
 
