@@ -28,12 +28,15 @@ export class Timeline {
   }
 
   runUntil(endMs: number): void {
-    while (this.heap.length > 0 && this.heap[0]!.atMs <= endMs) {
-      const { atMs, action } = this.take()
-      this.nowMs = atMs
-      action()
-    }
-    this.nowMs = endMs
+    while (this.runNext(endMs));
+  }
+
+  /** Runs one action. Returns false, with the time at `endMs`, if none is left until then. */
+  runNext(endMs: number): boolean {
+    const next = this.heap.length > 0 && this.heap[0]!.atMs <= endMs ? this.take() : undefined
+    this.nowMs = next?.atMs ?? endMs
+    next?.action()
+    return next !== undefined
   }
 
   private take(): Planned {
