@@ -22,7 +22,15 @@ describe('a stored data folder with a queue', () => {
       expect((await queue.why('0:5')).reason).to.be.oneOf(['delayed', 'noWorker', 'queued'])
       const letter = { key: 'b', value: '"invalid"', reason: 'no such address', attempts: 1 }
       expect(await fixture.letters(queue)).to.deep.equal([letter])
-      const receipt = { partition: 0, offset: 2, count: 1, lock: 1_799_067_377_288_012, outcome: 0, delayMs: -1, reason: '' }
+      const receipt = {
+        partition: 0,
+        offset: 2,
+        count: 1,
+        lock: 1_799_067_377_288_012,
+        outcome: 0,
+        delayMs: -1,
+        reason: '',
+      }
       expect(await fixture.settle(queue, [receipt])).to.deep.equal([])
       const jobs = await fixture.take(queue, { maxJobs: 2 })
       expect(jobs.map(({ text }) => text)).to.deep.equal(['"behind"', '"ready"'])

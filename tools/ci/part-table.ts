@@ -155,6 +155,7 @@ export const parts: readonly Part[] = [
         budgeted('simulate -- archive', 5),
         budgeted('simulate -- streams', 3),
         budgeted('simulate -- cuts', 3),
+        budgeted('simulate -- queues', 3),
         budgeted('simulate -- groups', 3),
         budgeted('simulate -- groups --kafka', 3),
         budgeted('simulate -- groups --grpc', 3),
@@ -181,9 +182,14 @@ export const parts: readonly Part[] = [
         'npm run simulate -- groups --seeds 1000 --seed 1',
         'npm run simulate -- streams --seeds 5 --seed 1',
         'npm run simulate -- cuts --seeds 50 --seed 1',
+        'npm run simulate -- queues --seeds 200 --seed 1',
       ],
       // The default run has three rounds of each, in test/scenario/kill.test.ts and test/slow/power-cut.test.ts.
-      waiting: ['npm run chaos -- kill --rounds 6', 'npm run chaos -- power --rounds 6'],
+      waiting: [
+        'npm run chaos -- kill --rounds 6',
+        'npm run chaos -- power --rounds 6',
+        'npm run chaos -- queues --seconds 15 --hasten',
+      ],
     },
   },
   {
@@ -197,6 +203,7 @@ export const parts: readonly Part[] = [
         'npm run simulate -- transactions --canaries --seeds 40',
         'npm run simulate -- streams --canaries --seeds 40',
         'npm run simulate -- cuts --canaries --seeds 40',
+        'npm run simulate -- queues --canaries --seeds 200',
         'npm run simulate -- archive --canaries --seeds 300',
         'npm run simulate -- archive --mistakes --canaries',
         'npm run simulate -- groups --kafka --canaries --seeds 60',
@@ -213,6 +220,7 @@ export const parts: readonly Part[] = [
       waiting: [
         'npm run chaos -- connections --idle 500 --storm 300 --slow-readers 5 --flood-seconds 2',
         'npm run chaos -- groups --seconds 10',
+        'npm run chaos -- queues --seconds 4 --hasten --brokers 1',
         'npm run trace:sync',
         'npm run chaos -- compaction --histories 0 --rounds 1',
         'npm run chaos -- topics --topics 100',

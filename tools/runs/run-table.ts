@@ -35,6 +35,7 @@ const chaos: Family = {
     streams: { program: 'test/streams/chaos.js', about: 'streams under kills, power cuts and failovers' },
     compaction: { program: 'test/chaos/compaction.js', about: 'compaction that is interrupted at every step' },
     postgres: { program: 'test/chaos/postgres.js', about: 'DDL, kills and failovers under the PostgreSQL connector' },
+    queues: { program: 'test/chaos/queues/main.js', about: 'a work queue whose workers and brokers are killed' },
     groups: { program: 'test/chaos/groups.js', about: 'group members that are killed, frozen and restarted' },
   },
 }
@@ -44,6 +45,7 @@ const simulate: Family = {
   runs: {
     broker: { program: 'test/simulation/simulate.js', about: 'a whole broker with its clients' },
     groups: { program: 'test/simulation/simulate-groups.js', about: 'the coordinator of consumer groups' },
+    queues: { program: 'test/simulation/simulate-queues.js', about: 'a work queue with its feeder and front ends' },
     sets: { program: 'test/simulation/simulate-sets.js', about: 'replica sets on three to five brokers' },
     streams: { program: 'test/simulation/simulate-streams.js', about: 'streams, forks and TTLs on three brokers' },
     transactions: { program: 'test/simulation/simulate-transactions.js', about: 'transactions on three brokers' },

@@ -50,7 +50,15 @@ interface Change {
 }
 
 /** Estimates of heap sizes. */
-const Bytes = { queue: 4096, window: 2048, job: 240, worker: 500, member: 2048, topicName: 100, assignedPartition: 5 } as const
+const Bytes = {
+  queue: 4096,
+  window: 2048,
+  job: 240,
+  worker: 500,
+  member: 2048,
+  topicName: 100,
+  assignedPartition: 5,
+} as const
 /** The most that these take in a record, besides texts. A character takes up to three bytes. */
 const StoredBytes = { queue: 64, window: 96, run: 60 } as const
 /** A step hands out no more jobs and orders no more letters once it has this much to store. */

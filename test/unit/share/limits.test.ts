@@ -67,7 +67,10 @@ describe('limits of a queue', () => {
 
   it("charges the names in a member's subscription", () => {
     const queue = new ShareFixture()
-    queue.join('a', Array.from({ length: 100 }, (_, number) => String(number).padEnd(249, 'x')))
+    queue.join(
+      'a',
+      Array.from({ length: 100 }, (_, number) => String(number).padEnd(249, 'x')),
+    )
     expect(queue.budget.takenBytes).to.be.greaterThan(100 * 249)
   })
 

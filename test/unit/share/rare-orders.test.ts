@@ -3,16 +3,7 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import {
-  attempts,
-  keyed,
-  offsetsOf,
-  ordered,
-  range,
-  ShareFixture,
-  startMs,
-  withLetters,
-} from './share-fixture.js'
+import { attempts, keyed, offsetsOf, ordered, range, ShareFixture, startMs, withLetters } from './share-fixture.js'
 
 const lockMs = 30_000
 const delayed = (offset: number, timeMs: number) => range(offset, { timeMs, isDelayed: true })
