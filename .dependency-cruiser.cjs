@@ -11,7 +11,7 @@ const coreLayers = ['base', 'wire', 'storage', 'cluster', 'threads', 'coordinato
 const srcLayers = ['terminal', 'client', 'broker', 'tools', 'operator', 'cli']
 const frontEndLayers = [
   'event-loop cluster-access tracing auth connections fair shards requests validation quotas workers compression',
-  'groups transactions reads keys streams figures pipeline schemas oidc audit admission access operations',
+  'groups transactions reads keys streams figures pipeline schemas oidc audit admission access queues operations',
   'http forwarding router front-end-services',
 ].flatMap((line) => line.split(' '))
 

@@ -112,7 +112,7 @@ function backoffOf(range: string): Backoff | undefined {
 export function startAgeMsOf(start: string): number | undefined {
   const time = String.raw`(?:T(?!$)(?:(\d{1,9})H)?(?:(\d{1,9})M)?(?:(\d{1,9}(?:\.\d{1,9})?)S)?)?`
   const form = new RegExp(String.raw`^by_duration:P(?!$)(?:(\d{1,6})D)?${time}$`, 'i')
-  const parts = form.exec(start)?.slice(1)
+  const parts: (string | undefined)[] | undefined = form.exec(start)?.slice(1)
   return parts?.reduce((sum, part = '0', at) => sum + Math.round(Number(part) * [864e5, 36e5, 6e4, 1e3][at]!), 0)
 }
 

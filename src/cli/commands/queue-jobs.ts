@@ -81,7 +81,11 @@ export function addJobs(
     } as const
     const record = ({ value: line }: { readonly value: Value }): undefined =>
       line?.length === 0 ? void blankCount++ : add(line)
-    await readRecords(process.stdin, source, { record, chunk }).finally(chunk)
+    await readRecords(process.stdin, source, { record, chunk }).catch(async (error: unknown) => {
+      // The lines before an unreadable one were added.
+      await chunk()
+      throw error
+    })
     if (blankCount > 0) notice(invocation, `left out ${countOf(blankCount, 'empty line')}`)
     if (count === 0) notice(invocation, 'added nothing, because the input has no jobs')
   })
