@@ -117,6 +117,7 @@ export class FeedOrders {
     const maxRecords = this.spaceIn(group, window, 1)
     if (maxRecords === 0 && steadyMs < feed.pollAtMs) return feed.pollAtMs
     feed.pollAtMs = steadyMs + pollMs
+    this.results.passThinned(group, window)
     feed.logTicket = this.order(group, window, window.cursors.offset < 0 ? 'start' : 'log', maxRecords)
     return never
   }

@@ -8,7 +8,7 @@
  * - The due scan admits records below the log cursor that it was given. It stops at the earliest record that the log
  *   cursor has skipped since, which its index may not have had.
  */
-import { hasDelays } from '#core/base/config/topic-config.js'
+import { hasDelays, topicConfigOf } from '#core/base/config/topic-config.js'
 import { cursorsAt, type JobWindow } from './job-window.js'
 import type { Locks } from './locks.js'
 import { type FoundRange, isBefore, maxRangesPerStep, type ScanResult } from './messages.js'
@@ -98,6 +98,20 @@ export class ScanResults {
   private fits(group: ShareGroup, window: JobWindow, ranges: readonly FoundRange[]): boolean {
     const count = ranges.reduce((sum, range) => sum + range.count, 0)
     return count === 0 || window.openCount + count <= group.windowShare(this.parts.budget)
+  }
+
+  /**
+   * The due index keeps the entries of thinned records. So the time cursor of a window that has read nothing begins
+   * after them, and the log cursor admits the earlier records that are left. No scan of the log may be under way.
+   */
+  passThinned(group: ShareGroup, window: JobWindow): void {
+    const { offset, floorOffset, due } = window.cursors
+    if (offset < 0 || offset !== floorOffset || due.dueMs !== 0 || !this.hasDelays(window)) return
+    const { retentionMs } = topicConfigOf(this.parts.topics.topicById(window.topicId)!.configs)
+    const dueMs = Math.floor(this.parts.clock.nowMs) - retentionMs
+    if (retentionMs < 0 || dueMs <= 0) return
+    window.cursors.due = { dueMs, offset: 0 }
+    group.changed(window)
   }
 
   hasDelays({ topicId }: JobWindow): boolean {
