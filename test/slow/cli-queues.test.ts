@@ -28,6 +28,13 @@ describe('queues on the command line', () => {
     expect(jobs.map(({ text }) => text)).to.deep.equal(['{"to":"Zoë"}', '{"to":"Ann"}'])
   })
 
+  it('says when lines look like JSON and are none', async () => {
+    const { stderr } = await run('queue add pretty', '[\n{"n":1}\n]\n')
+    expect(stderr).to.contain('added 2 jobs without valid JSON, beginning with job 1; each line is one job\n')
+    expect((await run('queue add pretty {to:ann}')).stderr).to.contain('added 1 job without valid JSON\n')
+    expect((await run('queue add pretty', 'a.png\nb.png\n')).stderr).to.equal('')
+  })
+
   it('runs a command for each job, keeps its last words as the reason, and sends the letter back', async () => {
     const queue = fixture.client.queue('shell')
     await run(['queue', 'add', 'shell', '$(touch x)', '--key', 'a; b'])

@@ -38,6 +38,32 @@ export interface AddJobsOptions extends QueuePlace {
   readonly encoding?: string
 }
 
+/** Notices values that aren't JSON among those that look like it: a typing mistake, or one document on many lines. */
+class JsonWatch {
+  private looksLikeJson = false
+  private count = 0
+  private badCount = 0
+  private firstBad = 0
+
+  see(value: Value): void {
+    const text = typeof value === 'string' ? value : new TextDecoder().decode(value ?? undefined)
+    this.count++
+    this.looksLikeJson ||= /^\s*[[{]/.test(text)
+    try {
+      JSON.parse(text)
+    } catch {
+      if (this.badCount++ === 0) this.firstBad = this.count
+    }
+  }
+
+  report(invocation: Invocation): void {
+    if (!this.looksLikeJson || this.badCount === 0) return
+    const which = this.count === 1 ? '' : `, beginning with job ${this.firstBad}; each line is one job`
+    notice(invocation, `added ${countOf(this.badCount, 'job')} without valid JSON${which}`)
+    notice(invocation, 'workers that expect JSON make dead letters of such jobs')
+  }
+}
+
 export function addJobs(
   invocation: Invocation,
   name: string,
@@ -49,7 +75,9 @@ export function addJobs(
     const queue = queueOf(client, name, options)
     let adding: ReturnType<typeof queue.add>[] = []
     let [count, blankCount] = [0, 0]
+    const watch = new JsonWatch()
     const add = (one: Value): undefined => {
+      watch.see(one)
       adding.push(queue.add(one, { key, headers, delay, at }))
       adding.at(-1)!.catch(() => undefined)
     }
@@ -69,7 +97,7 @@ export function addJobs(
         )
       throw results.find((one) => one.status === 'rejected')!.reason as Error
     }
-    if (value !== undefined) return add(value) ?? chunk()
+    if (value !== undefined) return add(value) ?? chunk().then(() => watch.report(invocation))
     if (process.stdin.isTTY) notice(invocation, 'type one job a line, and end with Ctrl-D')
     const source = {
       topic: name,
@@ -86,6 +114,7 @@ export function addJobs(
       await chunk()
       throw error
     })
+    watch.report(invocation)
     if (blankCount > 0) notice(invocation, `left out ${countOf(blankCount, 'empty line')}`)
     if (count === 0) notice(invocation, 'added nothing, because the input has no jobs')
   })
