@@ -40,6 +40,10 @@ export class AdminRequests {
     const isFree = (name: string): boolean => !facts.hadWorker && facts.entries[name] === asked.defaults[name]
     const refused = differing.filter((name) => !asked.mayAlter && !isFree(name))
     for (const name of differing) if (!refused.includes(name)) changes[name] = asked.wanted[name]!
+    if ((changes[letterTopic] ?? facts.entries[letterTopic]) === topic.name) {
+      const message = `queue ${shown(group.id)} can't take jobs from ${topic.name}: its dead letters would come back`
+      throw new StreamBusError('INVALID_CONFIG', message, { remedy: 'Read that topic with a queue of another name.' })
+    }
     this.change(group, changes, asked.letterSources)
     if (!facts.exists || (asked.isWorker && !facts.hadWorker)) {
       group.setFacts({ exists: true, hadWorker: facts.hadWorker || asked.isWorker })

@@ -99,9 +99,15 @@ export class ShareCoordinator implements ShareParts {
     },
     renew: (asked) => this.locks.renew(asked),
     leave: (asked) => this.locks.leave(asked),
-    watch: ({ watcher }, { callId }) => void this.watchers.await(watcher, callId),
+    watch: ({ watcher }, { callId }) => {
+      this.watchers.await(watcher, callId)
+      return undefined
+    },
     heartbeat: (asked, { principal }) => this.members.heartbeat(asked, principal),
-    orders: (asked, { callId }) => void this.orders.await(asked, callId, this.groups.values()),
+    orders: (asked, { callId }) => {
+      this.orders.await(asked, callId, this.groups.values())
+      return undefined
+    },
     scanned: (asked) => {
       this.mustStore = this.orders.scanned(asked)
       return {}
@@ -247,7 +253,10 @@ export class ShareCoordinator implements ShareParts {
 
   /** Ends a call: sends notices and orders, and returns what to store. */
   finishCall(): { records: MachineRecord[]; notes: string[] } | undefined {
-    if (this.active.size === 0 && this.unstored.size === 0) return void this.orders.send()
+    if (this.active.size === 0 && this.unstored.size === 0) {
+      this.orders.send()
+      return undefined
+    }
     for (const group of this.active) this.finishWith(group)
     this.active.clear()
     this.orders.send()

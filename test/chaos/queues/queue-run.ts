@@ -79,7 +79,8 @@ export class QueueRun implements LongRun<string> {
     for (let count = 0; count < workerCount; count++) this.startWorker()
     if (hastens) void this.hasten(queue)
     const adding = this.add(queue)
-    for (let [round, endMs] = [0, performance.now() + 1000 * seconds]; performance.now() < endMs; round++) {
+    const endMs = performance.now() + 1000 * seconds
+    for (let round = 0; performance.now() < endMs; round++) {
       await pass(this.random.between(500, Math.min(4000, 300 * seconds)))
       await this.harm(round)
     }

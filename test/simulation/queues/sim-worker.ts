@@ -64,9 +64,17 @@ export class SimWorker {
   private async ask(fields: Partial<Take>): Promise<Taken | undefined> {
     const { world, isKafka } = this
     const take = {
-      ...{ group, worker: this.id, settlements: this.finished.splice(0), maxRecords: 0, number: 0, lockMs },
+      group,
+      worker: this.id,
+      settlements: this.finished.splice(0),
+      maxRecords: 0,
+      number: 0,
+      lockMs,
       from: [{ topicId: world.topicId, partitions: null }],
-      ...{ maxBytes: world.random.chance(0.1) ? 1 : 1 << 20, waitMs: 10_000, isKafka, finishesBatch: isKafka },
+      maxBytes: world.random.chance(0.1) ? 1 : 1 << 20,
+      waitMs: 10_000,
+      isKafka,
+      finishesBatch: isKafka,
       ...fields,
     }
     while (!this.isOver) {

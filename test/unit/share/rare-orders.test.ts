@@ -224,6 +224,15 @@ describe('the log of a queue', () => {
     expect(queue.take('a')).to.have.length(1)
   })
 
+  it('never gets its own dead-letter topic as a source', () => {
+    const queue = new ShareFixture()
+    const deadId = queue.topics.set('dead', 1)
+    expect(() => queue.open(withLetters, deadId)).to.throw('its dead letters would come back')
+    queue.open(withLetters)
+    expect(() => queue.open({}, deadId)).to.throw('its dead letters would come back')
+    expect(queue.describe().topics).to.deep.equal(['jobs'])
+  })
+
   it('has no trace of a request that was refused', () => {
     const queue = new ShareFixture()
     const wide = queue.topics.set('wide', 2001)
