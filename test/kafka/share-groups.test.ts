@@ -20,6 +20,8 @@ function testWorkers(example: Example): void {
   const name = 'jobs'
   let brokers: Awaited<ReturnType<typeof threeBrokers>>
   let workers: Program[]
+  /** The id of a broker that isn't killed. */
+  let alive = 0
 
   before(async function () {
     skipWithout(this, ...example.needs)
@@ -27,30 +29,28 @@ function testWorkers(example: Example): void {
     brokers = await threeBrokers()
     await brokers.client.admin().createTopic({ name, partitions: partitionCount })
     await brokers.client.admin().createTopic({ name: 'letters' })
-    const configs = Object.entries({
+    await configure({
       'share.auto.offset.reset': 'earliest',
       'share.delivery.count.limit': '4',
-      // The locks of a killed broker's sessions have to expire.
-      'share.record.lock.duration.ms': '5000',
       'errors.deadletterqueue.topic.name': 'letters',
       'errors.deadletterqueue.copy.record.enable': 'true',
-    }).map(([key, value]) => ({ name: key, value, configOperation: 0 }))
-    const { responses } = await ask('IncrementalAlterConfigs', {
-      resources: [{ resourceType: 32, resourceName: name, configs }],
     })
-    expect(responses[0]).to.include({ errorCode: 0 })
     workers = [0, 1].map(() => new Program(command, { env: { KAFKA_BROKERS: brokers.bootstrap, KAFKA_GROUP: name } }))
   })
 
   after(() => brokers?.close())
-
-  let alive = 0
 
   async function ask<Name extends ApiName>(api: Name, fields: Partial<RequestOf<Name>>) {
     const addresses = brokers.cluster.kafkaServers
     const coordinator = await coordinatorOf({ ...brokers, bootstrap: addresses[alive]! }, name)
     const client = await KafkaClient.connect(addresses[coordinator]!)
     return client.ask(api, fields).finally(() => client.close())
+  }
+
+  async function configure(entries: Record<string, string>): Promise<void> {
+    const configs = Object.entries(entries).map(([key, value]) => ({ name: key, value, configOperation: 0 }))
+    const resources = [{ resourceType: 32, resourceName: name, configs }]
+    expect((await ask('IncrementalAlterConfigs', { resources })).responses[0]).to.include({ errorCode: 0 })
   }
 
   async function add(...values: string[]): Promise<void> {
@@ -83,9 +83,13 @@ function testWorkers(example: Example): void {
   it('accept, renew, release and reject jobs, and see their delivery counts', async () => {
     const expected = { good: [1], slow: [1], flaky: [1, 2], bad: [1], poison: [1, 2, 3, 4] }
     const jobs = Object.keys(expected)
-    await add(...jobs)
+    // It goes alone, because Java's client can hang if it commits a renewal together with other brokers' records.
+    await add('slow')
+    await workers[0]!.until('the renewed job is done', () => countsOf('done', 'slow').length > 0)
+    await add(...jobs.filter((job) => job !== 'slow'))
+    const totalOf = (word: 'got' | 'done'): number => jobs.flatMap((job) => countsOf(word, job)).length
+    await workers[0]!.until('all have ended', () => totalOf('got') >= 9 && totalOf('done') >= 3)
     await untilNoLag()
-    await workers[0]!.until('three are done', () => jobs.flatMap((job) => countsOf('done', job)).length === 3)
     expect(Object.fromEntries(jobs.map((job) => [job, countsOf('got', job)]))).to.deep.equal(expected)
   })
 
@@ -103,6 +107,8 @@ function testWorkers(example: Example): void {
       jobs.push(...Array.from({ length: 60 }, (_, at) => `good-${jobs.length + at}`))
       return add(...jobs.slice(-60))
     }
+    // The locks of the killed broker's sessions have to expire.
+    await configure({ 'share.record.lock.duration.ms': '5000' })
     const coordinator = await coordinatorOf(brokers, name)
     alive = (coordinator + 1) % 3
     for (let round = 0; round < 5; round++) await addMore()

@@ -391,8 +391,8 @@ export const limitTable: Readonly<Record<string, readonly LimitRow[]>> = {
     },
     {
       what: 'Share sessions, and their partitions together',
-      limit: `${count(fixedLimits.kafkaShareSessions)} and ${count(fixedLimits.kafkaSharePartitions)}; half for one principal`,
-      effect: 'The next share consumer gets `SHARE_SESSION_LIMIT_REACHED`, and tries again.',
+      limit: `${count(fixedLimits.kafkaShareSessions)} and ${count(fixedLimits.kafkaSharePartitions)}`,
+      effect: 'One principal may have half. The next consumer gets `SHARE_SESSION_LIMIT_REACHED`, and tries again.',
       test: 'slow/kafka/share-sessions.test.ts > give one principal half of the sessions',
     },
     {

@@ -121,6 +121,21 @@ describe('share sessions', () => {
     expect([await codeOf(accepted(0)), await codeOf(accepted(0, 2)), await lagOf('twice')]).to.deep.equal([0, 0, 0])
   })
 
+  it("share their jobs with StreamBus's own workers", async () => {
+    const { fetch } = await memberOf('mixed')
+    const queue = stage.admin.queue('mixed')
+    await queue.add('mail')
+    expect(valuesOf((await fetch(30_000)).partition).join()).to.include('mail')
+    await fetch(0, [{ firstOffset: 0, lastOffset: 0, acknowledgeTypes: [2] }], 0)
+    const attempts: number[] = []
+    const stop = new AbortController()
+    const working = queue.work({ signal: stop.signal }, (_job, { attempt }) => void attempts.push(attempt))
+    await until('the job is done', async () => (await lagOf('mixed')) === 0)
+    stop.abort()
+    await working
+    expect(attempts).to.deep.equal([2])
+  })
+
   it('get no records above their quota, but still acknowledge', async () => {
     const { fetch } = await memberOf('slow')
     const limit = (rate: number | null) =>

@@ -149,7 +149,7 @@ async function alter<Asked extends Resource & { configs: SettingEdit[] }>(
 }
 
 export const alterConfigs = listenerApi(kafka.alterConfigsMessage, {
-  note: "Topics, share groups, and the default for all brokers. Resets Kafka's settings that it omits, and keeps StreamBus's own.",
+  note: "Topics, share groups, and all brokers' default. Resets Kafka's settings that it omits, and keeps the others.",
   handle: (request, call) =>
     alter(call, 'AlterConfigs', request, ({ configs }, topic) => {
       const replaced = Object.keys(topic.configs).filter((name) => Object.hasOwn(kafkaTopicSettings, name))
