@@ -6,7 +6,7 @@
 import { expect } from 'chai'
 import { until } from '../support/cluster-fixture.js'
 import { type ApiName, KafkaClient, type RequestOf } from '../support/kafka-client.js'
-import { threeBrokers } from './brokers.js'
+import { type KafkaBrokers, threeBrokers } from './brokers.js'
 import { type Example, shareWorkers, testsOfFranzGo } from './examples.js'
 import { patienceMs, Program, run, skipWithout } from './program.js'
 import { coordinatorOf } from './shop.js'
@@ -63,7 +63,7 @@ function testWorkers(example: Example): void {
     workers
       .flatMap(({ stdout }) => [...stdout.matchAll(new RegExp(`^${word} ${job} (\\d+)\\n`, 'gm'))])
       .map((match) => Number(match[1]))
-      .sort()
+      .sort((one, other) => one - other)
 
   async function untilNoLag(): Promise<void> {
     await workers[0]!.until('the group has no lag', async () => {
@@ -124,13 +124,17 @@ function testWorkers(example: Example): void {
 }
 
 describe("franz-go's own tests of share groups (long)", () => {
+  let brokers: KafkaBrokers
+
+  after(() => brokers?.close())
+
   it('pass on three brokers, and none is skipped', async function () {
     this.timeout(360_000)
     skipWithout(this, ...testsOfFranzGo.needs)
     const tests = await testsOfFranzGo.build()
-    const brokers = await threeBrokers()
+    brokers = await threeBrokers()
     const env = { KGO_SEEDS: brokers.bootstrap, KGO_TEST_RF: '3', KGO_LOG_LEVEL: 'none' }
-    const output = await run([...tests, '-test.v', '-test.run', 'Share'], { env }).finally(() => brokers.close())
+    const output = await run([...tests, '-test.v', '-test.run', 'Share'], { env })
     expect(output).not.to.include('--- SKIP')
     for (const test of ['', 'ETL', 'AckOnClose', 'OffsetsAdmin']) {
       expect(output).to.include(`--- PASS: TestShareGroup${test} `)
