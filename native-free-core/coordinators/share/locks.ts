@@ -195,15 +195,18 @@ export class Locks {
   }
 
   private fail(group: ShareGroup, window: JobWindow, run: JobRun, reason: string): void {
-    if (group.config.deadLetterTopic === '') this.drop(group, window, run, reason)
+    const { deadLetterTopic } = group.config
+    // Kafka's members can subscribe to that topic, and a letter of a letter would come back without end.
+    const isLetter = deadLetterTopic === this.parts.topics.topicById(window.topicId)?.name
+    if (deadLetterTopic === '' || isLetter) this.drop(group, window, run, reason)
     else window.move(run, 'dying', keptReason(group, reason))
   }
 
-  /** Finishes jobs that failed for good in a queue without a dead-letter topic. */
+  /** Finishes jobs that failed for good and have no other topic for their letters. */
   drop(group: ShareGroup, window: JobWindow, run: JobRun, reason: string): void {
     group.totals.dropped += run.count
     const what = `queue ${shown(group.id)} dropped ${this.textOf(window, run)}: ${shown(reason)}`
-    this.parts.note(`${what}. Set errors.deadletterqueue.topic.name to keep such jobs`)
+    this.parts.note(`${what}. To keep such jobs, set errors.deadletterqueue.topic.name to another topic`)
     window.move(run, 'done')
   }
 

@@ -233,6 +233,19 @@ describe('the log of a queue', () => {
     expect(queue.describe().topics).to.deep.equal(['jobs'])
   })
 
+  it("writes no letter of a letter for Kafka's members, which may subscribe to that topic", () => {
+    const queue = new ShareFixture()
+    queue.configure({ 'errors.deadletterqueue.topic.name': 'jobs' })
+    queue.join('member')
+    queue.take('member')
+    queue.answer(queue.scan('start'), { offset: 0 })
+    queue.feed([range(0)])
+    queue.settle(queue.take('member'), 'reject')
+    queue.pass(0)
+    expect(queue.letters).to.deep.equal([])
+    expect(queue.describe().totals).to.include({ dropped: 1, dead: 0 })
+  })
+
   it('has no trace of a request that was refused', () => {
     const queue = new ShareFixture()
     const wide = queue.topics.set('wide', 2001)
