@@ -105,7 +105,9 @@ export function buildProgram(environment: CliEnvironment): Command {
 
 /** Every command has --help, which its errors point to. Only the program itself has a `help` command. */
 function finish(command: Command, typed: string): void {
-  const hint = `See ${typed} --help`
+  const last = command.registeredArguments.at(-1)
+  const runsAnother = last?.variadic === true && last.name() === 'COMMAND'
+  const hint = `${runsAnother ? 'Put -- before the command, if it has options. ' : ''}See ${typed} --help`
   command.showHelpAfterError(`  ${hint}`)
   command.exitOverride((error) => {
     throw Object.assign(error, { hint })

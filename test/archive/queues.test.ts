@@ -175,6 +175,7 @@ describe('queues in the archive', () => {
     expect(await countsOf(eu)).to.deep.equal({ ...restored, waiting: 0, done: 4 })
     expect((await eu.admin.listGroups()).map(({ group }) => group)).to.deep.equal(['gone'])
     expect(await failureOf(eu.client.queue('gone').describe())).to.include('is a consumer group')
+    expect(await us.client.queue('mails').configure({})).to.include({ 'share.isolation.level': 'read_committed' })
     await eu.client.queue('mails').add('back')
     expect(await work(eu, 1)).to.deep.equal(['back 1'])
   })

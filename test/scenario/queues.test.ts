@@ -2,6 +2,7 @@
  * Work queues through the JavaScript client, on a real broker.
  * Runs on: the test process with a broker in it.
  */
+import { hostname } from 'node:os'
 import { expect } from 'chai'
 import { queueSettingRows } from '#core/base/config/queue-config.js'
 import { connect, string } from '#src/client/index.js'
@@ -216,6 +217,9 @@ describe('work queues', () => {
       [() => queue.add(1, { at: new Date(Number.NaN) }), 'at is Invalid Date'],
       [() => queue.add(1, { at: new Date(), delay: 1 }), 'both delay and at'],
       [() => queue.add(undefined), "can't be encoded"],
+      [() => (queue as any).add('mail', { to: 'ann' }), 'add(value, options) has no option "to"'],
+      [() => (queue as any).add('mail', {}, { delay: 5 }), 'add() got three arguments'],
+      [() => queue.work({ retry: { backoff: { delay: 5 } as never } }, () => {}), 'retry.backoff is an object'],
       [() => queue.why('7'), 'expected PARTITION:OFFSET'],
       [() => queue.work({ concurrency: 0 }, () => {}), 'concurrency is 0'],
       [() => queue.work({ retry: { backoff: 'often' } }, () => {}), 'queue.backoff is "often"'],
@@ -227,6 +231,29 @@ describe('work queues', () => {
     await fixture.client.admin().alterTopicConfig('plain', { 'delay.max.ms': '366d' } as never)
     await fixture.client.queue('plain').add(1, { delay: '1d' })
     await untilCounts(fixture.client.queue('plain'), { delayed: 1, waiting: 0 })
+  })
+
+  it("passes the broker's own remedy on", async () => {
+    const queue = fixture.newQueue()
+    const remedyOf = async (call: Promise<unknown>) => (await errorOf(call)).remedy
+    expect(await remedyOf(queue.describe())).to.contain('`streambus queue list`')
+    await queue.add(1)
+    await fixture.take(queue, { waitMs: 5000 })
+    expect(await remedyOf(queue.why('0:9'))).to.equal('Use the id that adding the job returned.')
+    expect(await remedyOf(queue.configure({ attempts: 3 }))).to.contain('docs/using/queues.md')
+    expect(await errorOf(queue.configure({ 'queue.order': 'key' }))).to.include({
+      message: `queue "${queue.name}": queue.order can't change while 1 job is open`,
+      remedy: 'Let workers with the present order finish them first.',
+    })
+    expect(await remedyOf(fixture.client.admin().deleteGroup(queue.name))).to.contain('Stop its workers.')
+  })
+
+  it('names the host and the process that run a job', async () => {
+    const queue = fixture.newQueue()
+    const { id } = await queue.add(1)
+    const text = await new Promise((resolve) => void queue.work(async () => resolve((await queue.why(id)).text)))
+    expect(text).to.contain(`${hostname().slice(-38)}-pid${process.pid}-`)
+    await queue.close()
   })
 
   it('keeps the names of queues and consumer groups apart', async () => {

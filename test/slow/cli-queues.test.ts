@@ -54,6 +54,13 @@ describe('queues on the command line', () => {
     expect((await run('group list')).stdout).to.equal('')
   })
 
+  it("says where a job's letter is", async () => {
+    await run('queue add ids', '1\n2\n')
+    await run([...'queue work ids -n 2 -- sh -c'.split(' '), '[ $(cat) = 1 ] || exit 65'])
+    await untilCounts(fixture.client.queue('ids'), { dead: 1 })
+    expect((await run('dead-letters show ids.dead 0:1')).stderr).to.contain('0:1 has its letter at 0:0')
+  })
+
   it('ends a command at its time limit', async () => {
     await run('queue add slow 1')
     const { stderr } = await run('queue work slow --time-limit 50ms --attempts 1 -n 1 -- sleep 600')
@@ -83,6 +90,8 @@ describe('queues on the command line', () => {
       ['queue add mails 1 --at 2030-05-01T09:00', 'Expected a time with its zone'],
       ['queue add mails 1 --delay 400d', 'Use at most 366 days'],
       ['queue work mails -- ./missing.sh', 'there is no program "./missing.sh"'],
+      ['queue work mails sh -c cat', 'Put -- before the command'],
+      ['queue delete mails.dead', 'queue list'],
       ['queue describe mail', 'Did you mean "mails"?'],
       ['queue set mail queue.backoff=1s', 'add --create'],
       ['queue set mails queue.order=customer', 'expected none or key'],

@@ -52,7 +52,7 @@ export const queueLimitRows: readonly LimitRow[] = [
   {
     what: 'Memory of the queues on a shard',
     limit: `1/${1 / limits.heapShare} of \`shardHeapBytes\`, and half of that for one principal`,
-    effect: `New queues are refused. The others go on with about ${limits.minOpenJobs} open jobs each.`,
+    effect: `New queues are refused. The others go on with ${limits.minOpenJobs} open jobs each, and at least 4 for a partition.`,
     test: ofCoordinator("refuses new queues beyond a principal's half"),
   },
   {

@@ -125,7 +125,7 @@ export function plainQueueEntries(entries: QueueEntries): Record<string, string>
     const message = row === undefined
       ? `queue setting ${name.slice(0, 100)} is unknown; known are ${Object.keys(queueSettingRows).join(', ')}`
       : `queue setting ${name} is "${value.slice(0, 100)}"; expected ${row.expected}`
-    throw new StreamBusError('INVALID_CONFIG', message, { remedy: 'Correct the setting, and try again.' })
+    throw new StreamBusError('INVALID_CONFIG', message, { remedy: 'docs/using/queues.md explains the settings.' })
   }
   return Object.fromEntries(Object.entries(entries).map(([name, value]) => [name, plainOf(name, value)]))
 }

@@ -8,6 +8,14 @@ import { type ErrorName, errorNameOf, errorTable } from './error-table.js'
 /** Works across copies of this module in one process, where instanceof does not. */
 const brand = Symbol.for('streambus.error')
 
+/** Replies have a message but no remedy, so those about queues put their own after this. */
+const remedyMark = '. Remedy: '
+
+/** A message from which `fromCode` restores the remedy too. */
+export function messageWithRemedy({ name, message, remedy }: StreamBusError): string {
+  return remedy === errorTable[name].remedy ? message : message + remedyMark + remedy
+}
+
 /**
  * Every error of StreamBus. `message` says what failed, `remedy` what to do, `retriable` whether the same call may work
  * later.
@@ -47,6 +55,8 @@ export class StreamBusError extends Error {
   static fromCode(code: number, message: string, remedy?: string): StreamBusError {
     const name = errorNameOf(code)
     const row = errorTable[name]
+    const at = remedy === undefined ? message.lastIndexOf(remedyMark) : -1
+    if (at > 0) return new StreamBusError(name, message.slice(0, at), { remedy: message.slice(at + remedyMark.length) })
     // A push or a close carries message and remedy in one text. Strip the standard remedy, so that it doesn't appear
     // twice.
     const remedySuffix = `. ${row.remedy}`

@@ -30,7 +30,7 @@ import { shareApisOutsidePrimary, ShareCoordinator } from '../share/share-coordi
 import { roleText } from '#core/cluster/metadata/archive-commands.js'
 import { regionOf } from '#core/cluster/metadata/archive-image.js'
 import { errorTable } from '#core/base/errors/error-table.js'
-import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { messageWithRemedy, StreamBusError } from '#core/base/errors/streambus-error.js'
 import { type RecordBatchView, RecordReader } from '#core/storage/log/record-batch.js'
 import * as codecs from '#core/wire/protocol/codecs.generated.js'
 import { transactionMessages } from '../transaction/messages.js'
@@ -151,7 +151,8 @@ export class GroupCoordinator implements Machine {
       if (!StreamBusError.is(error)) throw error
       // Front ends have already parsed the frame, so a malformed body can only come from some other program.
       const { code } = error.name === 'MALFORMED_FRAME' ? errorTable.INVALID_REQUEST : error
-      this.replies.push({ callId, code, message: error.message, body: nothing })
+      const mayBeQueue = isShareApi(request.api) || request.api === codecs.Api.DeleteGroup
+      this.replies.push({ callId, code, message: mayBeQueue ? messageWithRemedy(error) : error.message, body: nothing })
     }
   }
 

@@ -84,7 +84,7 @@ export class AdminRequests {
       )
       if (count > 0) {
         refuse(
-          `queue.order can't change while ${count} jobs are open`,
+          `queue.order can't change while ${count} ${count === 1 ? 'job is' : 'jobs are'} open`,
           'Let workers with the present order finish them first.',
         )
       }

@@ -132,8 +132,9 @@ const messages = {
   configure: {
     api: 0x1_0301,
     request: struct({ group: text, changes: entries, letterSources: grant, validateOnly: bool }),
-    response: struct({ entries, exists: bool }),
+    response: struct({ entries }),
   },
+  settings: { api: 0x1_0311, request: struct({ group: text }), response: struct({ entries, exists: bool }) },
   /** Settles, then takes. A `number` above 0 that repeats the worker's last one gets the same jobs. */
   take: {
     api: 0x1_0302,

@@ -47,7 +47,9 @@ const names = new Map(Object.entries(shareMessages).map(([name, { api }]) => [ap
 /** These change nothing that must be stored before their answer. */
 const deferring = new Set<ShareMessageName>(['scanned', 'orders', 'watch', 'renew', 'describe', 'list', 'explain'])
 /** The messages that a standby and a fenced cluster answer. */
-export const shareApisOutsidePrimary = (['describe', 'list', 'explain', 'orders', 'scanned', 'lettersStored'] as const)
+export const shareApisOutsidePrimary = (
+  ['describe', 'list', 'explain', 'settings', 'configured', 'orders', 'scanned', 'lettersStored'] as const
+)
   .map((name) => shareMessages[name].api)
   .concat(restoreApis)
 const storeAfterMs = 1000
@@ -84,12 +86,10 @@ export class ShareCoordinator implements ShareParts {
 
   private readonly handlers: Handlers = {
     open: (asked, { principal }) => this.admin.open(asked, principal),
-    configure: (asked, { principal }) => {
-      const isRead = Object.keys(asked.changes).length === 0
-      const group = isRead ? this.find(asked.group) : this.findOrMake(asked.group, principal)
-      const entries = group === undefined ? {} : isRead ? group.facts.entries : this.admin.configure(group, asked)
-      return { entries, exists: this.has(asked.group) }
-    },
+    configure: (asked, { principal }) => ({
+      entries: this.admin.configure(this.findOrMake(asked.group, principal), asked),
+    }),
+    settings: ({ group }) => ({ entries: this.find(group)?.facts.entries ?? {}, exists: this.has(group) }),
     take: (asked) => {
       const answer = this.locks.take(asked)
       if (asked.watcher !== 0) this.watchers.add(asked.watcher, this.named(asked.group))

@@ -169,8 +169,7 @@ export class QueueAdmin {
 
   private async stored(caller: QueueCaller, group: string): Promise<{ entries: QueueEntries; exists: boolean }> {
     if (this.link.topic === undefined) return { entries: {}, exists: false }
-    const { readable: letterSources } = caller.principal
-    return this.link.ask(caller, 'configure', { group, changes: {}, letterSources, validateOnly: true })
+    return this.link.ask(caller, 'settings', { group })
   }
 
   /** Throws GROUP_ID_NOT_FOUND. The caller has checked the right. */

@@ -10,7 +10,7 @@ import { writeInt64 } from '#core/base/bytes/int64.js'
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import { errorTable } from '#core/base/errors/error-table.js'
 import { BatchRefusalError } from '#core/base/errors/batch-refusal-error.js'
-import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { messageWithRemedy, StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { Block } from '#core/base/bytes/block-pool.js'
 import { kindOf } from '#core/frontend/figures/front-end-metrics.js'
 import { operationByApi } from '#core/frontend/operations/all.js'
@@ -210,19 +210,22 @@ export class BinarySession extends Session {
   private answerError(apiNumber: number, correlationId: number, error: unknown, startedMs: number): void {
     if (this.isClosed) return
     const body = this.out.begin(apiNumber, MessageFlag.response | MessageFlag.error, correlationId)
-    this.writeError(body, StreamBusError.from(error))
+    const { OpenQueue, RedriveJobs, DeleteGroup } = codecs.Api
+    const mayBeQueue = (apiNumber >= OpenQueue && apiNumber <= RedriveJobs) || apiNumber === DeleteGroup
+    this.writeError(body, StreamBusError.from(error), mayBeQueue)
     this.out.end()
     this.context.metrics.answered(kindOf(apiNumber), performance.now() - startedMs, true)
     this.context.router.flushLater(this)
   }
 
-  private errorBodyOf({ code, message }: StreamBusError): codecs.ErrorBody {
+  private errorBodyOf({ code, message }: codecs.ErrorBody): codecs.ErrorBody {
     const isUnknown = !this.knowsClusters && clusterCodes.includes(code)
     return { code: isUnknown ? errorTable.NETWORK_EXCEPTION.code : code, message: cut(message) }
   }
 
-  private writeError(body: ByteWriter, error: StreamBusError): void {
-    codecs.writeErrorBody(body, this.errorBodyOf(error))
+  private writeError(body: ByteWriter, error: StreamBusError, withRemedy = false): void {
+    const message = withRemedy ? messageWithRemedy(error) : error.message
+    codecs.writeErrorBody(body, this.errorBodyOf({ code: error.code, message }))
     this.writeReason(body, error)
   }
 

@@ -127,8 +127,10 @@ export async function showDeadLetters(
   options: ShowOptions,
 ): Promise<void> {
   let shown = 0
+  let ofOriginal: string | undefined
   const { maxMessages, ...query } = options
   await forEachDeadLetter(invocation, topic, query, (letter) => {
+    if (`${letter.partition}:${letter.offset}` === place) ofOriginal = placeOfDeadLetter(letter)
     if (place !== undefined && placeOfDeadLetter(letter) !== place) return true
     if (invocation.isJson) printLine(jsonText(documentOf(letter)))
     else {
@@ -140,7 +142,10 @@ export async function showDeadLetters(
   if (shown > 0) return
   if (place === undefined) return printStderr(`no letters wait in ${topic}`)
   throw new StreamBusError('OFFSET_OUT_OF_RANGE', `no letter waits at ${place} of ${topic}`, {
-    remedy: `It may have been sent back. See \`streambus dead-letters list ${quoted(topic)}\`.`,
+    remedy:
+      ofOriginal === undefined
+        ? `It may have been sent back. See \`streambus dead-letters list ${quoted(topic)}\`.`
+        : `The job or record ${place} has its letter at ${ofOriginal}. Ask for that.`,
   })
 }
 

@@ -138,14 +138,14 @@ export async function workOnJobs(
   const { orderBy, attempts, backoff, timeLimit: timeoutMs, maxJobs = Number.POSITIVE_INFINITY } = options
   requireProgram(command[0]!)
   const ending = new AbortController()
+  let [startedCount, endedCount] = [0, 0]
   const stopListening = onInterrupt(() => {
-    notice(invocation, 'finishing the jobs under way ...')
+    if (startedCount > endedCount) notice(invocation, `finishing ${countOf(startedCount - endedCount, 'job')} ...`)
     ending.abort()
   })
-  let startedCount = 0
   const handler = (job: Job<Value, Value>, attempt: JobAttempt): Promise<void> => {
     if (++startedCount >= maxJobs) ending.abort()
-    return runCommand(command, job, attempt)
+    return runCommand(command, job, attempt).finally(() => endedCount++)
   }
   const onError = (error: unknown, job: { readonly id: string; readonly attempt: number }): void =>
     notice(invocation, visibleInLine(`attempt ${job.attempt} of job ${job.id} failed: ${(error as Error).message}`))

@@ -195,7 +195,12 @@ export function resetQueue(invocation: Invocation, name: string, options: ResetQ
     if (canAsk() && options.yes !== true)
       await confirm(`${to === 'earliest' ? `run all jobs in ${topic} again` : effect}?`)
     await client.queue(name, { topic }).reset(to)
-    printOutcome(invocation, `queue ${name} begins again at ${start} of ${topic}`, { queue: name, topic, to })
+    const discarded = to === 'latest' ? `, and has discarded ${countOf(count, 'job')}` : ''
+    printOutcome(invocation, `queue ${name} begins again at ${start} of ${topic}${discarded}`, {
+      queue: name,
+      topic,
+      to,
+    })
   })
 }
 
@@ -206,6 +211,7 @@ export function deleteQueue(invocation: Invocation, name: string, options: { rea
       await confirm(`delete queue ${name}, which has ${countOf(openCount(queue), 'unfinished job')}?`)
     await client.admin().deleteGroup(name)
     printOutcome(invocation, `deleted queue ${name}`, { queue: name, deleted: true })
+    if (queue.deadLetterTopic !== '') notice(invocation, `its dead letters stay in topic ${queue.deadLetterTopic}`)
     const [topic] = queue.topics
     if (topic === undefined) return
     const how = `${invocation.typed} topic delete ${quoted(topic)}`

@@ -1,5 +1,5 @@
 /**
- * Hints that map other clients' options to ours, for people who come from kafkajs. Node.js only, like those clients.
+ * Hints that map other clients' options to ours, for people who come from kafkajs or BullMQ. Node.js only, like them.
  * Runs on: main thread of clients. Touches: nothing.
  */
 const useServer = "Use connect('HOST:PORT')."
@@ -47,6 +47,14 @@ export const foreignOptions: Readonly<Record<string, Readonly<Record<string, str
     autoCommit: "Use client.consumer({ group, commit: 'manual' }) instead of autoCommit: false.",
     autoCommitInterval: 'Leave it out: positions are stored as records are finished.',
     eachBatchAutoResolve: 'Leave it out: a batch is finished when the promise of eachBatch resolves.',
+  },
+  'add(value, options)': {
+    attempts: 'Use work({ retry: { attempts } }, handler).',
+    backoff: "Use work({ retry: { backoff: '1s..1m' } }, handler).",
+    jobId: 'Leave it out: add() returns the id, and jobs are not deduplicated.',
+    priority: 'Use a queue for each priority.',
+    removeOnComplete: 'Leave it out: the topic deletes old jobs.',
+    removeOnFail: 'Use work({ deadLetters: false }, handler).',
   },
   'createTopic()': {
     topic: "Use name: 'TOPIC'.",

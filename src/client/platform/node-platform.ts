@@ -4,6 +4,7 @@
  */
 // The global of that name is behind a getter, which each record would call.
 import { Buffer } from 'node:buffer'
+import { hostname } from 'node:os'
 import { setOptionHints } from '../check-options.js'
 import { withProcessSpans, withSendSpan } from '../spans.js'
 import { foreignOptions } from './foreign-options.js'
@@ -19,6 +20,7 @@ setOptionHints(foreignOptions)
 
 export const nodePlatform: Platform = {
   defaultClientName: `streambus-node/${process.version}`,
+  processName: () => `${hostname().slice(-38)}-pid${process.pid}`,
   prepare: () => {
     installNativeCrc32c()
     return loadWebSocket()

@@ -14,6 +14,8 @@ import type { BatchSender, SenderOptions, Slot } from '../batch-sender.js'
 export interface Platform {
   /** Program and version for the broker's log, when the caller gives none. */
   readonly defaultClientName: string
+  /** Host and process id in at most 50 characters, so that people can find a queue's worker. */
+  processName?(): string
   /** Called and awaited before each connection. Loads required modules and optional faster ones. */
   prepare(): Promise<void> | void
   /**

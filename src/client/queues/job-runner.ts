@@ -168,8 +168,9 @@ function idOf({ partition, offset }: ConsumedRecord): string {
 export function textOf(error: unknown): string {
   try {
     const text = reasonOf(error)
-    const cause = error instanceof Error && error.cause instanceof Error ? ` (${error.cause.message})` : ''
-    const whole = text === '[object Object]' ? JSON.stringify(error) : text + cause
+    const cause = error instanceof Error && error.cause instanceof Error ? error.cause.message : ''
+    const withCause = text.includes(cause) ? text : `${text} (${cause})`
+    const whole = text === '[object Object]' ? JSON.stringify(error) : withCause
     return whole.slice(0, maxReasonLength).replace(/\p{Surrogate}/gu, '\ufffd')
   } catch {
     return 'the handler threw a value that has no text'

@@ -7,7 +7,7 @@ import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { delayHeader } from '#core/storage/log/delayed-record.js'
 import type { ConfigEntry } from '#core/wire/protocol/codecs.generated.js'
 import type { JobExplanation, OpenedQueue, QueueDescription } from '#core/wire/protocol/queue-documents.js'
-import { type OptionNames, report } from '../check-options.js'
+import { checkOptions, type OptionNames, report } from '../check-options.js'
 import type { Client } from '../client.js'
 import type { CallOptions } from '../connection.js'
 import { sendBack } from '../processing/dead-letter-reader.js'
@@ -81,7 +81,8 @@ export class OpenQueue<Value, Key> {
 
   async add(record: ProducerRecord, options: AddOptions<Key>): Promise<AddedJob> {
     const { client, producers } = this
-    client.connection.checkOptions('add()', options, addNames)
+    // Always strict, because after add(name, data) a warning would leave a job without its data.
+    checkOptions('add(value, options)', options, addNames, true)
     const { signal } = options
     const nowMs = Date.now()
     const delayMs = delayOf(options, nowMs)
@@ -111,7 +112,9 @@ export class OpenQueue<Value, Key> {
     const { client } = this
     const { connection } = client
     if (typeof first === 'function' && second !== undefined) {
-      throw new StreamBusError('USAGE', 'work() got the handler first', { remedy: 'Use work(options, handler).' })
+      throw new StreamBusError('USAGE', 'work() got the handler first, and then more', {
+        remedy: 'Use work(options, handler).',
+      })
     }
     const [options, handler] = typeof first === 'function' ? [{}, first] : [first ?? {}, second]
     if (typeof handler !== 'function')

@@ -26,7 +26,10 @@ const optionNames: OptionNames<WorkOptions> = {
 }
 
 export function usage(name: string, value: unknown, expected: string): StreamBusError {
-  const shown = typeof value === 'string' ? JSON.stringify(value.slice(0, 100)) : String(value)
+  const shown =
+    typeof value === 'string'
+      ? JSON.stringify(value.slice(0, 100))
+      : String(value).replace('[object Object]', 'an object')
   return new StreamBusError('USAGE', `${name} is ${shown}; expected ${expected}`, { remedy: `Correct ${name}.` })
 }
 

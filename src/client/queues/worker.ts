@@ -36,6 +36,7 @@ export class Worker<Value, Key> {
   private readonly startedMs = Date.now()
   private isStopping = false
   private isTaking = false
+  private takeHasOutcomes = false
   private isBusy = false
   private isSettleDue = false
   private settling: Promise<void> | undefined
@@ -48,7 +49,8 @@ export class Worker<Value, Key> {
     const { connection } = topic.client
     const { concurrency, timeoutMs } = plan
     const random = Array.from(crypto.getRandomValues(new Uint8Array(8)), (byte) => byte.toString(16).padStart(2, '0'))
-    const worker = `${connection.clientName.replace(/[^\w.-]+/g, '-').slice(0, 60)}-${random.join('')}`
+    const names = [connection.clientName.slice(0, 30), connection.platform.processName?.() ?? '', random.join('')]
+    const worker = names.join(' ').replace(/[^\w.-]+/g, '-')
     const onError =
       plan.onError ??
       ((error, { id, attempt }) => this.warn('failed', `attempt ${attempt} of job ${id} failed: ${textOf(error)}`))
@@ -86,6 +88,8 @@ export class Worker<Value, Key> {
     this.isStopping = true
     this.wake?.()
     if (!this.isTaking) return
+    // With nothing to report, there is no reason to wait for a broker that is away.
+    if (!this.connection.isReady && !this.hasJobs && !this.takeHasOutcomes) return this.abandon()
     this.stopTimer = setTimeout(() => this.takes.abort(), farewellMs)
     const request = settleJobs({ ...this.name, settlements: [], endsWait: true, isLeaving: false })
     this.connection.request(request, { signal: this.takes.signal }).catch(() => this.takes.abort())
@@ -111,6 +115,7 @@ export class Worker<Value, Key> {
       const settlements = runner.takeFinished()
       const request = takeJobs({ ...this.name, settlements, maxJobs, maxBytes: 0, waitMs, lockMs, number })
       this.isTaking = true
+      this.takeHasOutcomes = settlements.length > 0
       this.settleSoon()
       const timer = settlements.length === 0 ? undefined : setTimeout(() => this.confirm(settlements), confirmAfterMs)
       const { taken } = await this.ask(request, settlements, this.takes.signal).finally(() => {

@@ -243,7 +243,7 @@ describe('the log of a queue', () => {
     queue.settle(queue.take('member'), 'reject')
     queue.pass(0)
     expect(queue.letters).to.deep.equal([])
-    expect(queue.describe().totals).to.include({ dropped: 1, dead: 0 })
+    expect(queue.describe()).to.include({ dropped: 1, dead: 0 })
   })
 
   it('has no trace of a request that was refused', () => {
