@@ -17,6 +17,8 @@ export const queueLimits = {
   idleOpenJobs: 256,
   /** Queues may take this part of a shard's heap, roughly. */
   heapShare: 1 / 8,
+  /** Memory is short once this part of that is taken. The rest is kept for new queues. */
+  readingPart: 3 / 4,
   /** Kafka's members of one share group. */
   members: 1000,
   /** Topics in one member's subscription. */

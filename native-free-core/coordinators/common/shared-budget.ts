@@ -32,11 +32,12 @@ export class SharedBudget {
     else this.shares.set(principal, share)
   }
 
-  /** Whether the principal must be refused any more of the budget. */
-  isFullFor(principal: string): boolean {
+  /** Whether the principal must be refused any more of the budget, or of this `part` of it. */
+  isFullFor(principal: string, part = 1): boolean {
     // Usage with no known owner may belong to this principal too.
     const known = this.size - (this.shares.get(nobodyKnown) ?? 0)
-    const isFull = this.taken >= this.size || (principal !== anybody && (this.shares.get(principal) ?? 0) >= known / 2)
+    const own = principal === anybody ? undefined : (this.shares.get(principal) ?? 0)
+    const isFull = this.taken >= part * this.size || (own !== undefined && own >= (part * known) / 2)
     if (isFull) this.onFull()
     return isFull
   }

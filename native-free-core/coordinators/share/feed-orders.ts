@@ -22,6 +22,7 @@ const duePauseMs = 20
 const retryMs = 250
 const letterRetryMs = 2000
 const lettersPerOrder = 100
+const unreadRunsPerStep = 1000
 
 type Ticket =
   | { readonly group: ShareGroup; readonly window: JobWindow; readonly kind: ScanOrder['kind']; hadDelays: boolean }
@@ -36,6 +37,7 @@ export class FeedOrders {
   private feeder = 0
   private callId = 0
   private lastTicket = 0
+  private unreadLeft = unreadRunsPerStep
 
   constructor(parts: ShareParts, locks: Locks) {
     this.parts = parts
@@ -66,6 +68,7 @@ export class FeedOrders {
 
   /** Call it at the end of each step. */
   send(): void {
+    this.unreadLeft = unreadRunsPerStep
     const { scans, letters, cancelled } = this.unsent
     if (this.callId === 0 || scans.length + letters.length + cancelled.length === 0) return
     this.parts.reply(this.callId, 'orders', this.unsent)
@@ -80,15 +83,32 @@ export class FeedOrders {
     let hasDying = false
     for (const window of group.touched) {
       const { feed } = window
+      window.isStocked ||= group.hasWorkers
+      if (window.isStocked && !group.hasWorkers) this.giveUpStock(window)
       if (feed.logTicket < 0) feed.logTicket = this.cancel(-feed.logTicket)
       if (feed.dueTicket < 0) feed.dueTicket = this.cancel(-feed.dueTicket)
       if (group.windowAt(window) !== window) continue
       // Its log and its window are incomplete. Opening the topic touches the window again.
       if (this.parts.topics.topicById(window.topicId)?.archive?.state === 'restoring') continue
-      nextMs = Math.min(nextMs, this.reviewDue(group, window), this.reviewLog(group, window))
+      if (window.isStocked && !group.hasWorkers) nextMs = this.parts.clock.steadyMs
+      else nextMs = Math.min(nextMs, this.reviewDue(group, window), this.reviewLog(group, window))
       hasDying ||= window.counts.dying > 0
     }
     return hasDying ? Math.min(nextMs, this.reviewLetters(group)) : nextMs
+  }
+
+  /** Abandoned queues would otherwise fill the budget. It may take several steps. */
+  private giveUpStock(window: JobWindow): void {
+    if (this.unreadLeft <= 0) return
+    const count = window.openCount > queueLimits.idleOpenJobs ? window.unread(this.unreadLeft) : 0
+    window.isStocked = count === this.unreadLeft
+    if (count === 0) return
+    // A window's cursors and its queue's name take as much space as many runs.
+    this.unreadLeft -= count + 100
+    // Scans under way began at the old cursor.
+    const { feed } = window
+    feed.logTicket = -Math.abs(feed.logTicket)
+    feed.dueTicket = -Math.abs(feed.dueTicket)
   }
 
   private cancel(ticket: number): number {

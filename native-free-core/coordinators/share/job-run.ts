@@ -16,7 +16,7 @@ export class JobRun {
   rank: number
   /** The first record's timestamp. */
   timeMs = 0
-  /** By the wall clock: when the lock began, or when the backoff ends. */
+  /** By the wall clock: when its last lock began, or when the backoff ends. */
   atMs = 0
   attempts = 0
   /** How many attempts in a row ended without a word from the worker. */

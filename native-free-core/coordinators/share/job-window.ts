@@ -63,6 +63,8 @@ export class JobWindow {
   readonly dying = new Set<JobRun>()
   /** What the feeder has to do with it. See feed-orders.ts. */
   readonly feed = { logTicket: 0, dueTicket: 0, logAtMs: 0, pollAtMs: 0, dueAtMs: 0, nextDueMs: 0, problem: '' }
+  /** It may have read ahead for workers, and gives that up when they are gone. */
+  isStocked = false
   /** How many jobs the scan of the due index that is under way may bring. */
   awaitedCount = 0
   /** The earliest delayed record that the log cursor has passed since the due index was asked. */
@@ -202,6 +204,26 @@ export class JobWindow {
       this.counts.backoff -= run.count
       this.place(run, 'ready')
     }
+  }
+
+  /**
+   * Moves the log cursor back over up to `maxRuns` runs that no worker has tried, so that a scan finds them again.
+   * Returns how many. It stops at a gap, because that may be a finished job.
+   */
+  unread(maxRuns: number): number {
+    const { cursors } = this
+    let count = 0
+    for (let run = this.runs.last; run?.endOffset === cursors.offset && count < maxRuns; run = this.runs.last) {
+      // A job that was given back has no attempt, but a time. It keeps its place in its key's line.
+      const isUntried = run.attempts === 0 && run.atMs === 0 && (run.state === 'ready' || run.state === 'behind')
+      if (!isUntried || run.after !== undefined) break
+      cursors.offset = run.offset
+      cursors.floorOffset = Math.min(cursors.floorOffset, run.offset)
+      this.move(run, 'done')
+      count++
+    }
+    this.tidy()
+    return count
   }
 
   /** Frees the memory of runs that were finished while they waited. */

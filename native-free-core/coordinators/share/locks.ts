@@ -346,7 +346,6 @@ function unlock(group: ShareGroup, run: JobRun): void {
 
 function giveBack(window: JobWindow, run: JobRun): void {
   run.attempts--
-  if (run.attempts === 0) run.atMs = 0
   window.move(run, 'ready')
 }
 

@@ -144,7 +144,8 @@ export class ShareGroup implements WindowOwner {
   /** How many open jobs each window may have now. */
   windowShare(budget: SharedBudget): number {
     const { openJobs, minOpenJobs } = queueLimits
-    if (!budget.isFullFor(this.facts.payer)) return Math.max(minOpenJobs, Math.floor(openJobs / this.windowCount))
+    const isShort = budget.isFullFor(this.facts.payer, queueLimits.readingPart)
+    if (!isShort) return Math.max(minOpenJobs, Math.floor(openJobs / this.windowCount))
     return Math.max(fewestOpenJobs, this.hasWorkers ? Math.floor(minOpenJobs / this.windowCount) : 0)
   }
 

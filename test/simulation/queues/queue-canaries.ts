@@ -44,6 +44,11 @@ export const queueCanaries: Readonly<Record<string, Canary>> = {
   '1-overtaken-scan-counts': replacing(ScanResults, 'ofLog', (_, real, group, window, result, hadDelays) => {
     real(group, window, { ...result, due: window.cursors.due }, hadDelays)
   }),
+  '1-scan-outlives-its-cursor': replacing(FeedOrders, 'giveUpStock', (_, real, window) => {
+    const { logTicket, dueTicket } = window.feed
+    real(window)
+    Object.assign(window.feed, { logTicket, dueTicket })
+  }),
   '1-workers-are-not-woken': replacing(Watchers, 'notify', () => undefined),
   '2-acceptance-is-stored-lazily': replacing(ShareCoordinator, 'answer', (owner, real, request) => {
     const answer = real(request)

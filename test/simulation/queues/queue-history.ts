@@ -44,6 +44,7 @@ class QueueHistory {
   private readonly frontEnds: readonly Queues[]
   private workers: SimWorker[] = []
   private workerCount = 0
+  private awayUntilMs = 0
   private wantedWorkers = 0
   private isOperating = false
   private readonly idleSinceMs = new Map<SimWorker, number>()
@@ -76,7 +77,7 @@ class QueueHistory {
 
   private async pass(ms: number): Promise<void> {
     this.workers = this.workers.filter(({ isOver }) => !isOver)
-    while (this.workers.length < this.wantedWorkers) {
+    while (this.workers.length < this.wantedWorkers && this.world.timeline.nowMs >= this.awayUntilMs) {
       this.workers.push(new SimWorker(this.world, this.frontEnds, `w${++this.workerCount}`))
     }
     await this.world.pass(ms)
@@ -96,6 +97,10 @@ class QueueHistory {
     }
     if (random.chance(0.2)) partition.endTransaction(random.pick(['committed', 'aborted']), wallMs)
     if (random.chance(0.02)) this.workers[0]?.end(random.pick([undefined, 'giveBack', 'release', 'lost']))
+    if (random.chance(0.02)) {
+      for (const worker of this.workers) worker.end('giveBack')
+      this.awayUntilMs = world.timeline.nowMs + random.below(1500)
+    }
     if (random.chance(0.04)) host.checkpoint()
     if (random.chance(0.005)) this.addPartition()
     if (random.chance(0.02)) this.operate(() => this.configure())

@@ -57,6 +57,35 @@ describe('limits of a queue', () => {
     Object.assign(queue, { principal: 'other', group: 'theirs' }).open()
   })
 
+  for (const [name, settings] of Object.entries({ unordered: {}, ordered })) {
+    it(`forgets what it has read ahead when its workers are gone, and reads it again: ${name}`, () => {
+      const queue = new ShareFixture().open(settings)
+      const fill = () => queue.fill(settings === ordered ? keyed((offset) => offset) : undefined)
+      queue.take('a')
+      fill()
+      queue.settle(queue.take('a', 10), 'accept')
+      const busyBytes = queue.budget.takenBytes
+      queue.pass(20_000)
+      fill()
+      expect(queue.budget.takenBytes).to.be.lessThan(busyBytes / 10)
+      queue.pass(2000)
+      queue.restart()
+      const offsets = offsetsOf(queue.take('b'))
+      queue.feed([])
+      fill()
+      offsets.push(...offsetsOf(queue.take('b')))
+      expect(offsets.slice(0, 1100)).to.deep.equal(Array.from({ length: 1100 }, (_, index) => 10 + index))
+    })
+  }
+
+  it('leaves a quarter of the budget to new queues, however far the others would read ahead', () => {
+    const queue = new ShareFixture({ partitions: 24, budgetBytes: 32 << 20 }).open()
+    queue.take('a')
+    queue.fill()
+    expect(queue.budget.takenBytes).to.be.within(12 << 20, 14 << 20)
+    Object.assign(queue, { group: 'new' }).open()
+  })
+
   it('has its scans charged to the principal who created it', () => {
     const queue = new ShareFixture().open()
     queue.principal = 'worker'
@@ -159,8 +188,23 @@ describe("a step of a queue's coordinator fits into the smallest batch", () => {
     queue.fill(keyed((offset) => offset % 100))
     while (queue.describe().expired < queueLimits.openJobs) {
       queue.pass(2000)
+      queue.ask('renew', { group: 'jobs', worker: 'a', lockMs: 0, timeoutMs: 0 })
       queue.answer(queue.scan('log'), { logStartOffset: queueLimits.openJobs })
     }
+    expect(queue.largestStepBytes).to.be.lessThan(stepBytes)
+  })
+
+  it('when many queues lose their workers at once', () => {
+    const queue = new ShareFixture()
+    for (let number = 0; number < 100; number++) {
+      Object.assign(queue, { group: `q${number}` }).open(ordered)
+      queue.take('a')
+      queue.feed(keyed((offset) => offset)(0, 256))
+      queue.feed(keyed((offset) => offset)(256, 500))
+    }
+    const busyBytes = queue.budget.takenBytes
+    queue.pass(20_000)
+    expect(queue.budget.takenBytes).to.be.lessThan(busyBytes / 3)
     expect(queue.largestStepBytes).to.be.lessThan(stepBytes)
   })
 })
