@@ -134,7 +134,8 @@ const eagerParts = {
 }
 
 /**
- * The client's class refers to typed topics, queues and streams, which the console never opens. They would take over 2 kB.
+ * The client's class refers to typed topics, queues and streams, which the console never opens.
+ * They would take over 2 kB.
  * @type {import('esbuild').Plugin}
  */
 const withoutTypedTopics = {

@@ -52,7 +52,7 @@ export const queueLimitRows: readonly LimitRow[] = [
   {
     what: 'Memory of the queues on a shard',
     limit: `1/${1 / limits.heapShare} of \`shardHeapBytes\`, and half of that for one principal`,
-    effect: `New queues are refused. From 3/4 of it, a queue has ${limits.minOpenJobs} open jobs, or 4 for each partition.`,
+    effect: `New queues are refused. From 3/4 of it, each has ${limits.minOpenJobs} open jobs, or 4 a partition.`,
     test: ofCoordinator("refuses new queues beyond a principal's half"),
   },
   {

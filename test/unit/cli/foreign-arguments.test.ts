@@ -67,6 +67,8 @@ const lines: readonly (readonly [typed: string, ours: string])[] = [
   ['consumer-groups --list', 'group list'],
   ['consumer ls', 'group list'],
   ['group ls', 'group list'],
+  ['queues', 'queue'],
+  ['queue ls', 'queue list'],
   ['group --list', 'group list'],
   ['group info shop', 'group describe shop'],
   ['group show shop', 'group describe shop'],
