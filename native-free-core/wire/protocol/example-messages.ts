@@ -454,7 +454,7 @@ export const exampleMessages: Examples = {
     response: {
       stale: [],
       lockMs: 10_000,
-      taken: [{ partition: 0, locks: [{ offset: 8, count: 1, attempt: 1, lock: 501 }], batches: bytesOf('00') }],
+      taken: [{ partition: 0, locks: [{ offset: 0, count: 1, attempt: 1, lock: 501 }], batches: batch }],
     },
   },
   SettleJobs: { request: { ...settling, endsWait: false, isLeaving: true }, response: { stale: [0] } },

@@ -71,8 +71,13 @@ function rowsOf({ message, flags }: MessageExample): readonly FieldRow[] {
 
 /** The fields as the codecs take them: the file has bytes as hexadecimal. */
 function valuesOf(rows: readonly FieldRow[], fields: Fields): Fields {
-  const bytes = rows.filter(({ type }) => type === 'bytes')
-  return { ...fields, ...Object.fromEntries(bytes.map(({ name }) => [name, bytesOf(fields[name] as string)])) }
+  const values = { ...fields }
+  for (const { name, type } of rows) {
+    const inner = type.endsWith('[]') ? structRows[type.slice(0, -2)] : undefined
+    if (type === 'bytes') values[name] = bytesOf(fields[name] as string)
+    else if (inner !== undefined) values[name] = (fields[name] as Fields[]).map((one) => valuesOf(inner, one))
+  }
+  return values
 }
 
 describe('the protocol files', () => {
