@@ -2,12 +2,16 @@
  * Work queues through the JavaScript client, on a real broker.
  * Runs on: the test process with a broker in it.
  */
+import { once } from 'node:events'
+import { type AddressInfo, createConnection, createServer, type Socket } from 'node:net'
 import { hostname } from 'node:os'
 import { expect } from 'chai'
 import { queueSettingRows } from '#core/base/config/queue-config.js'
+import { Api } from '#core/wire/protocol/codecs.generated.js'
 import { connect, string } from '#src/client/index.js'
 import { errorOf, QueueFixture, quiet, untilCounts } from '../support/queue-fixture.js'
 import { until } from '../support/until.js'
+import { warningsOf } from '../support/warnings.js'
 import { readText } from '../tidy/source-tree.js'
 
 describe('work queues', () => {
@@ -314,6 +318,38 @@ describe('work queues', () => {
     await untilCounts(queue, { done: 1, running: 1, retrying: 1, delayed: 1, waiting: 0 })
     expect(await queue.why('0:2')).to.include({ reason: 'backoff', error: 'busy', attempts: 1 })
     expect(await fixture.settle(queue, [jobs[1]])).to.deep.equal([])
+  })
+
+  it('lets an idle worker stop without its broker, and doubts no job that is confirmed', async () => {
+    const queue = fixture.newQueue()
+    await queue.add(1)
+    const sockets: Socket[] = []
+    const relay = createServer((near) => {
+      const far = createConnection(fixture.broker.port, '127.0.0.1')
+      for (const socket of [near, far]) sockets.push(socket.on('error', () => {}))
+      near.pipe(far).pipe(near)
+    })
+    await once(relay.listen(0, '127.0.0.1'), 'listening')
+    const client = await connect(`127.0.0.1:${(relay.address() as AddressInfo).port}`)
+    const { connection } = client
+    const request = connection.request.bind(connection)
+    let [isConfirmed, isCut, lateCount] = [false, false, 0]
+    connection.request = async (call, options) => {
+      if (isCut && call.api === Api.SettleJobs && options?.signal?.aborted !== true) lateCount++
+      const answer = await request(call, options)
+      isConfirmed ||= call.api === Api.SettleJobs
+      return answer
+    }
+    const own = client.queue(queue.name)
+    const working = own.work(quiet, () => {})
+    await until('the outcome is confirmed', () => isConfirmed)
+    relay.close()
+    for (const socket of sockets) socket.destroy()
+    await until('the client notices', () => (isCut = !connection.isReady))
+    const warnings = await warningsOf(() => Promise.all([own.close(), working]))
+    await client.close()
+    expect(lateCount).to.equal(0)
+    expect(warnings.join()).not.to.contain('not confirmed')
   })
 
   it('asks no older broker, which would close the connection', async () => {

@@ -36,11 +36,13 @@ export class Worker<Value, Key> {
   private readonly startedMs = Date.now()
   private isStopping = false
   private isTaking = false
-  private takeHasOutcomes = false
+  /** The outcomes that went with the last take. */
+  private carried: readonly JobSettlement[] = []
   private isBusy = false
   private isSettleDue = false
   private settling: Promise<void> | undefined
   private repeated: readonly JobSettlement[] | undefined
+  private confirmed: readonly JobSettlement[] | undefined
   private failure: unknown
   private wake: (() => void) | undefined
   private stopTimer: ReturnType<typeof setTimeout> | undefined
@@ -89,7 +91,7 @@ export class Worker<Value, Key> {
     this.wake?.()
     if (!this.isTaking) return
     // With nothing to report, there is no reason to wait for a broker that is away.
-    if (!this.connection.isReady && !this.hasJobs && !this.takeHasOutcomes) return this.abandon()
+    if (!this.connection.isReady && !this.hasJobs && this.isStored(this.carried)) return this.abandon()
     this.stopTimer = setTimeout(() => this.takes.abort(), farewellMs)
     const request = settleJobs({ ...this.name, settlements: [], endsWait: true, isLeaving: false })
     this.connection.request(request, { signal: this.takes.signal }).catch(() => this.takes.abort())
@@ -115,7 +117,7 @@ export class Worker<Value, Key> {
       const settlements = runner.takeFinished()
       const request = takeJobs({ ...this.name, settlements, maxJobs, maxBytes: 0, waitMs, lockMs, number })
       this.isTaking = true
-      this.takeHasOutcomes = settlements.length > 0
+      this.carried = settlements
       this.settleSoon()
       const timer = settlements.length === 0 ? undefined : setTimeout(() => this.confirm(settlements), confirmAfterMs)
       const { taken } = await this.ask(request, settlements, this.takes.signal).finally(() => {
@@ -134,7 +136,14 @@ export class Worker<Value, Key> {
   private confirm(settlements: JobSettlement[]): void {
     const request = settleJobs({ ...this.name, settlements, endsWait: false, isLeaving: false })
     this.repeated = settlements
-    this.connection.request(request, { signal: this.takes.signal }).catch(() => {})
+    this.connection.request(request, { signal: this.takes.signal }).then(
+      () => (this.confirmed = settlements),
+      () => {},
+    )
+  }
+
+  private isStored(settlements: readonly JobSettlement[]): boolean {
+    return settlements.length === 0 || settlements === this.confirmed
   }
 
   private change(): Promise<void> {
@@ -210,7 +219,7 @@ export class Worker<Value, Key> {
           StreamBusError.is(error) && error.name === 'GROUP_ID_NOT_FOUND' && Date.now() - this.startedMs < newQueueMs
         if (isNew) await delay(100, signal)
         else {
-          if (settlements.length > 0)
+          if (!this.isStored(settlements))
             this.warn('unsettled', 'the broker has not confirmed some finished jobs, so they may run again')
           throw error
         }
