@@ -215,16 +215,19 @@ const laterParts = {
   'browser-gzip-writer': { file: 'gzip', source: 'src/client/platform/browser-gzip-writer.ts' },
 }
 
-const loadedLater = {
+/** @param {Record<string, { file: string }>} parts @returns {import('esbuild').Plugin} */
+const loadingLater = (parts) => ({
   name: 'loaded-later',
   setup(setup) {
-    for (const [module, { file }] of Object.entries(laterParts)) {
+    for (const [module, { file }] of Object.entries(parts)) {
       setup.onResolve({ filter: new RegExp(`/${module}\\.js$`) }, ({ kind }) => {
         return kind === 'dynamic-import' ? { path: `./${file}.js`, external: true } : undefined
       })
     }
   },
-}
+})
+const loadedLater = loadingLater(laterParts)
+const queuesLater = loadingLater({ 'queues/queues': laterParts['queues/queues'] })
 
 /**
  * Errors with their table are the largest module that both would have; the client exports them.
@@ -288,11 +291,11 @@ const clientBundles = {
     // Constants are put in their places only while the files are apart: a page's own bundle is a tenth smaller for it.
     minifySyntax: true,
   },
-  // The whole client in one file, for pages that copy nothing else.
+  // The client in one file, for pages that copy nothing else. Few of them use queues, which would add a tenth.
   browserWhole: {
     ...minified,
     entryPoints: { 'client/browser.min': 'src/client/browser.ts' },
-    plugins: [smallErrorTable, inlinedTables, markPrivateNames],
+    plugins: [smallErrorTable, inlinedTables, markPrivateNames, queuesLater],
   },
   browserLater: {
     ...minified,

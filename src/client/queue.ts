@@ -2,7 +2,6 @@
  * A work queue. Pages load the code behind its methods when they first use one.
  * Runs on: main thread of clients, browsers. Touches: the client.
  */
-import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { JobExplanation, QueueDescription } from '#core/wire/protocol/queue-documents.js'
 import type { Client } from './client.js'
 import type { CallOptions } from './connection.js'
@@ -18,8 +17,6 @@ import type {
 } from './queue-types.js'
 import type * as Queues from './queues/queues.js'
 import type { TypedTopic } from './typed-topic.js'
-
-const noName = 'Use add(value, options). Jobs have no name; put it into the value or a header.'
 
 /** A queue of jobs, from `client.queue()`. Its topic, share group and dead-letter topic are created at first use. */
 export class Queue<Value = unknown, Key = string> {
@@ -44,10 +41,8 @@ export class Queue<Value = unknown, Key = string> {
    * await emails.add({ to: 'ann@example.org' }, { delay: '3d' })
    */
   async add(value: Value, options: AddOptions<Key> = {}): Promise<AddedJob> {
-    // The third argument reveals BullMQ's add(name, data, options).
-    if (arguments.length > 2) throw new StreamBusError('USAGE', 'add() got three arguments', { remedy: noName })
     const record = this.#topic.encode({ value, key: options?.key, headers: options?.headers })
-    return (await this.#open).add(record, options)
+    return (await this.#open).add(record, options, arguments.length)
   }
 
   /**

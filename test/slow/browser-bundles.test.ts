@@ -36,8 +36,8 @@ const program = `
   await stream.append(4)
   for await (const item of stream.read({ untilEnd: true })) seen.push(item)
   const queue = client.queue(topic + '-jobs')
-  await queue.add(5, { delay: 1 })
-  await queue.work({ orderBy: 'key' }, ({ value }, { attempt, signal }) => {
+  const added = await queue.add(5, { delay: 1 }).catch((error) => void seen.push(error.message))
+  if (added) await queue.work({ orderBy: 'key' }, ({ value }, { attempt, signal }) => {
     seen.push(value + attempt + Number(signal.aborted) - 1)
     void queue.close()
   })
@@ -69,8 +69,12 @@ describe('the bundles for browsers', () => {
     expect(await outputWith(resolve('dist/client/browser.js'), 'parts')).to.equal('1,2,3,4,5')
   })
 
-  it('browser.min.js works alone', async () => {
+  it('browser.min.js works alone, apart from queues', async () => {
     copyFileSync('dist/client/browser.min.js', join(folder, 'alone.mjs'))
-    expect(await outputWith(join(folder, 'alone.mjs'), 'whole')).to.equal('1,2,3,4,5')
+    expect(await outputWith(join(folder, 'alone.mjs'), 'whole')).to.match(/^1,2,3,4,.*load.*queues\.js/)
+  })
+
+  it('browser.min.js loads queues from the files beside it', async () => {
+    expect(await outputWith(resolve('dist/client/browser.min.js'), 'beside')).to.equal('1,2,3,4,5')
   })
 })

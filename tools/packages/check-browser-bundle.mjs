@@ -55,6 +55,7 @@ export async function checkBrowserBundle(project, server) {
     'keys',
     'letters',
     'processing',
+    'queues',
     'streams',
     'tickets',
     'transactions',

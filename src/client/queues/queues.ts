@@ -34,6 +34,7 @@ export { listQueues } from './queue-calls.js'
 const queueNames: OptionNames<QueueOptions<unknown, unknown>> = { topic: 1, partitions: 1, value: 1, key: 1 }
 const addNames: OptionNames<AddOptions<unknown>> = { key: 1, delay: 1, at: 1, headers: 1, signal: 1 }
 const redriveNames: OptionNames<RedriveOptions> = { filter: 1, toTopic: 1, signal: 1 }
+const noName = 'Use add(value, options). Jobs have no name; put it into the value or a header.'
 /** A due job is read with its batch, long after its neighbours. */
 const delayedBatchBytes = 16 * 1024
 
@@ -79,8 +80,10 @@ export class OpenQueue<Value, Key> {
     return this.opening
   }
 
-  async add(record: ProducerRecord, options: AddOptions<Key>): Promise<AddedJob> {
+  async add(record: ProducerRecord, options: AddOptions<Key>, argumentCount: number): Promise<AddedJob> {
     const { client, producers } = this
+    // A third argument reveals BullMQ's add(name, data, options).
+    if (argumentCount > 2) throw new StreamBusError('USAGE', 'add() got three arguments', { remedy: noName })
     // Always strict, because after add(name, data) a warning would leave a job without its data.
     checkOptions('add(value, options)', options, addNames, true)
     const { signal } = options
