@@ -9,9 +9,17 @@ import { root } from '../prepare.mjs'
 import { emitDeclarations, rollUp } from './declarations.mjs'
 import { packages } from './package-list.mjs'
 
-/** These files lose their white space, a quarter of their size. Their names stay, for stack traces. */
+/** These files lose their white space and the names of local variables, a third of their size. */
 const compacted = ['index.js', 'browser.js', 'flow.js', 'schemas.js']
-const compact = { minifyWhitespace: true, minifySyntax: true, lineLimit: 120, target: 'es2022' }
+/** esbuild renames nothing in a scope that has a direct eval. So functions and classes keep their names in traces. */
+const namesStay = 'eval("");'
+
+/** @param {string} code a module @returns {string} */
+function compact(code) {
+  const small = transformSync(namesStay + code, { minify: true, lineLimit: 120, target: 'es2022' }).code
+  if (!small.startsWith(namesStay)) throw new Error(`esbuild has changed ${namesStay}`)
+  return small.slice(namesStay.length)
+}
 
 export async function assemblePackages() {
   copyClient()
@@ -70,7 +78,7 @@ function copyClient() {
   mkdirSync(join(folder, 'dist'), { recursive: true })
   for (const name of readdirSync(from).filter((file) => file.endsWith('.js'))) {
     const code = withoutDocComments(withoutMap(readFileSync(join(from, name), 'utf8')))
-    writeFileSync(join(folder, 'dist', name), compacted.includes(name) ? transformSync(code, compact).code : code)
+    writeFileSync(join(folder, 'dist', name), compacted.includes(name) ? compact(code) : code)
   }
   copyFileSync(join(root, 'LICENSE'), join(folder, 'LICENSE'))
 }
