@@ -15,6 +15,7 @@ export type GroupApi =
   | 'LeaveGroup'
   | 'CommitOffsets'
   | 'AdvanceOffsets'
+  | 'RewindOffsets'
   | 'FetchOffsets'
   | 'DeleteOffsets'
   | 'DescribeGroup'

@@ -430,6 +430,16 @@ export class EpochMembership {
     return since !== undefined && since <= epoch
   }
 
+  /** Grants the member's own partitions again in a new epoch. That is in the log, so it outlives the coordinator. */
+  fenceCommits(member: Member, partitions: readonly { readonly topicId: Uuid; readonly partition: number }[]): void {
+    member.previousEpoch = member.epoch++
+    for (const { topicId, partition } of partitions) {
+      const held = member.assigned.has(topicId, partition) ? member.assigned : member.revoking
+      held.set(topicId, partition, member.epoch)
+    }
+    this.saveAssignment(member)
+  }
+
   /** Whether the member has exactly its target. */
   isSettled(member: Member): boolean {
     const { assigned, revoking, target } = member

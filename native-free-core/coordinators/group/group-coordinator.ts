@@ -284,6 +284,10 @@ export class GroupCoordinator implements Machine {
         const problems = offsets.commit(request, codecs.readCommitOffsetsRequest(body))
         return problems.length === 0 ? noProblems : this.encoded(codecs.writeCommitOffsetsResponse, { problems })
       }
+      case codecs.Api.RewindOffsets: {
+        const rewind = codecs.readRewindOffsetsRequest(body)
+        return this.encoded(codecs.writeRewindOffsetsResponse, offsets.rewind(request, rewind))
+      }
       case codecs.Api.GroupHeartbeat: {
         const heartbeat = codecs.readGroupHeartbeatRequest(body)
         return this.encoded(codecs.writeGroupHeartbeatResponse, members.heartbeat(request, heartbeat))

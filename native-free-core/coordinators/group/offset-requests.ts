@@ -12,6 +12,7 @@ import type { Group } from './group.js'
 import { checkNameForOffsets } from './join-facts.js'
 import type { CoordinatorParts, MemberRequests } from './member-requests.js'
 import type { StoredOffset } from './offset-table.js'
+import { PartitionMap } from './partition-map.js'
 import { type Problem, refusals } from './refusals.js'
 
 /**
@@ -39,6 +40,20 @@ export class OffsetRequests {
 
   commit(request: MachineRequest, commit: codecs.CommitOffsetsRequest): codecs.PartitionProblem[] {
     return this.store(request, commit, this.fenceOf(request, commit))
+  }
+
+  /** Commits, and refuses from then on whatever the member has sent for these partitions before. */
+  rewind(request: MachineRequest, commit: codecs.CommitOffsetsRequest): codecs.RewindOffsetsResponse {
+    const problems = this.commit(request, commit)
+    const membership = this.parts.store.get(commit.group)?.membership
+    const member = membership?.members.get(commit.memberId)
+    // A Kafka client takes an epoch that it didn't ask for as being fenced.
+    if (member?.facts.kind !== 'streambus') return { problems, memberEpoch: commit.memberEpoch }
+    const refused = new PartitionMap<true>()
+    for (const { topicId, partition } of problems) refused.set(topicId, partition, true)
+    const stored = commit.offsets.filter(({ topicId, partition }) => !refused.has(topicId, partition))
+    if (stored.length > 0) membership!.fenceCommits(member, stored)
+    return { problems, memberEpoch: member.epoch }
   }
 
   /** For an open topic, the request is a late one of a replaced archivist, and clients may have committed since. */

@@ -153,7 +153,8 @@ async function commitWithout(
   commit: (offsets: codecs.OffsetToCommit[]) => Promise<Answer>,
 ): Promise<Answer> {
   const answer = await commit(offsets.filter((one) => !hidden.has(one)))
-  const found = CommitOffsets.response.read(new ByteReader(answer)).problems
+  const reader = new ByteReader(answer)
+  const found = CommitOffsets.response.read(reader).problems
   const problems: codecs.PartitionProblem[] = []
   let next = 0
   for (const one of offsets) {
@@ -161,10 +162,15 @@ async function commitWithout(
     if (hidden.has(one)) problems.push({ topicId, partition, ...refusals.unknownPartition(topicId, partition) })
     else if (found[next]?.topicId === topicId && found[next]!.partition === partition) problems.push(found[next++]!)
   }
-  return encoded(CommitOffsets.response, { problems })
+  CommitOffsets.response.write(writer.reset(), { problems })
+  // The answer to RewindOffsets goes on after the problems.
+  writer.raw(answer.subarray(answer.length - reader.remainingBytes))
+  return writer.copy()
 }
 
-function committing(name: 'CommitOffsets' | 'AdvanceOffsets'): GroupOperation<codecs.CommitOffsetsRequest> {
+function committing(
+  name: 'CommitOffsets' | 'AdvanceOffsets' | 'RewindOffsets',
+): GroupOperation<codecs.CommitOffsetsRequest> {
   const row = rowOf(name)
   return {
     ...ofOneGroup(name, CommitOffsets.request),
@@ -185,6 +191,23 @@ function committing(name: 'CommitOffsets' | 'AdvanceOffsets'): GroupOperation<co
 }
 
 export const advanceOffsets = ofMember(committing('AdvanceOffsets'))
+
+const rewinding = committing('RewindOffsets')
+
+export const rewindOffsets: GroupOperation<codecs.CommitOffsetsRequest> = ofMember({
+  ...rewinding,
+  async run(services, caller, asked) {
+    try {
+      return await rewinding.run(services, caller, asked)
+    } catch (error) {
+      // During an upgrade, the coordinator may not know the message. It can still store the offsets.
+      if (StreamBusError.from(error).name !== 'INVALID_REQUEST') throw error
+      const answer = await commitOffsets.run(services, caller, asked)
+      const { problems } = CommitOffsets.response.read(new ByteReader(answer))
+      return encoded(codecs.codecs.RewindOffsets.response, { problems, memberEpoch: asked.request.memberEpoch })
+    }
+  },
+})
 
 export const commitOffsets: GroupOperation<codecs.CommitOffsetsRequest> = ofMember({
   ...committing('CommitOffsets'),

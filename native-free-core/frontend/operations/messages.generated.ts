@@ -12,7 +12,7 @@ import { credit } from './credit.js'
 import { describeSession } from './describe-session.js'
 import { fetch } from './fetch.js'
 import { partialGroupLag, getGroupHistory } from './group-history.js'
-import { joinGroup, syncGroup, groupHeartbeat, leaveGroup, commitOffsets, fetchOffsets, deleteOffsets, describeGroup, listGroups, deleteGroup, groupLag, groupLags, advanceOffsets } from './groups.js'
+import { joinGroup, syncGroup, groupHeartbeat, leaveGroup, commitOffsets, fetchOffsets, deleteOffsets, describeGroup, listGroups, deleteGroup, groupLag, groupLags, advanceOffsets, rewindOffsets } from './groups.js'
 import { hello } from './hello.js'
 import { getHistory, getBrokerFigures, getTopicHistory } from './history.js'
 import { injectFault } from './inject-fault.js'
@@ -97,6 +97,7 @@ export const messages: readonly Message[] = [
   listKeys,
   locateTopic,
   advanceOffsets,
+  rewindOffsets,
   initTransactions,
   commitInTransaction,
   endTransaction,

@@ -63,6 +63,7 @@ const amongWrites: ReadonlySet<number> = new Set([
   Api.DeleteRecords,
   Api.ListOffsets,
   Api.AdvanceOffsets,
+  Api.RewindOffsets,
   Api.InitTransactions,
   Api.CommitInTransaction,
   Api.EndTransaction,

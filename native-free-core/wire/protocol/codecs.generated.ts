@@ -3969,6 +3969,56 @@ export function readAdvanceOffsetsResponse(reader: ByteReader): AdvanceOffsetsRe
   }
 }
 
+/** Like CommitOffsets, for a member that goes back. It raises the member's epoch, and from then on these partitions refuse commits with an older one. So a commit that arrives late can't undo it. */
+export interface RewindOffsetsRequest {
+  /** The group's name. */
+  readonly group: string
+  /** The member that owns the partitions. Empty: nobody, which works while the group has no members. */
+  readonly memberId: string
+  /** The member's epoch, as the last answer gave it. */
+  readonly memberEpoch: number
+  /** The offsets to commit. */
+  readonly offsets: readonly OffsetToCommit[]
+}
+
+export function writeRewindOffsetsRequest(writer: ByteWriter, value: RewindOffsetsRequest): void {
+  writer.string(value.group)
+  writer.string(value.memberId)
+  writer.i32(value.memberEpoch)
+  writer.count(value.offsets.length)
+  for (const item of value.offsets) writeOffsetToCommit(writer, item)
+}
+
+export function readRewindOffsetsRequest(reader: ByteReader): RewindOffsetsRequest {
+  return {
+    group: reader.string(),
+    memberId: reader.string(),
+    memberEpoch: reader.i32(),
+    offsets: readArray(reader, () => readOffsetToCommit(reader)),
+  }
+}
+
+/** The answer to RewindOffsets. */
+export interface RewindOffsetsResponse {
+  /** The partitions for which it failed. For all others, it succeeded. */
+  readonly problems: readonly PartitionProblem[]
+  /** The lowest epoch for further commits. If it is higher than yours, send offsets that got STALE_MEMBER_EPOCH again with it. For SyncGroup, keep the epoch that you have. */
+  readonly memberEpoch: number
+}
+
+export function writeRewindOffsetsResponse(writer: ByteWriter, value: RewindOffsetsResponse): void {
+  writer.count(value.problems.length)
+  for (const item of value.problems) writePartitionProblem(writer, item)
+  writer.i32(value.memberEpoch)
+}
+
+export function readRewindOffsetsResponse(reader: ByteReader): RewindOffsetsResponse {
+  return {
+    problems: readArray(reader, () => readPartitionProblem(reader)),
+    memberEpoch: reader.i32(),
+  }
+}
+
 /** Makes the sender the only producer with this transactional id, and aborts its open transaction. */
 export interface InitTransactionsRequest {
   /** The producer's name, which outlives its restarts. */
@@ -4735,6 +4785,7 @@ export const Api = {
   Leaders: 73,
   LocateTopic: 71,
   AdvanceOffsets: 72,
+  RewindOffsets: 74,
   InitTransactions: 120,
   CommitInTransaction: 121,
   EndTransaction: 122,
@@ -4826,6 +4877,7 @@ export const codecs = {
   Leaders: { request: { write: writeLeadersPush, read: readLeadersPush }, response: undefined },
   LocateTopic: { request: { write: writeLocateTopicRequest, read: readLocateTopicRequest }, response: { write: writeLocateTopicResponse, read: readLocateTopicResponse } },
   AdvanceOffsets: { request: { write: writeAdvanceOffsetsRequest, read: readAdvanceOffsetsRequest }, response: { write: writeAdvanceOffsetsResponse, read: readAdvanceOffsetsResponse } },
+  RewindOffsets: { request: { write: writeRewindOffsetsRequest, read: readRewindOffsetsRequest }, response: { write: writeRewindOffsetsResponse, read: readRewindOffsetsResponse } },
   InitTransactions: { request: { write: writeInitTransactionsRequest, read: readInitTransactionsRequest }, response: { write: writeInitTransactionsResponse, read: readInitTransactionsResponse } },
   CommitInTransaction: { request: { write: writeCommitInTransactionRequest, read: readCommitInTransactionRequest }, response: { write: writeCommitInTransactionResponse, read: readCommitInTransactionResponse } },
   EndTransaction: { request: { write: writeEndTransactionRequest, read: readEndTransactionRequest }, response: { write: writeEndTransactionResponse, read: readEndTransactionResponse } },

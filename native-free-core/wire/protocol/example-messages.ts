@@ -431,6 +431,7 @@ export const exampleMessages: Examples = {
     response: { placementVersion: 12, partitions: [{ partitionId: 7, setId: 0, brokerId: -1 }] },
   },
   AdvanceOffsets: { request: { ...member, offsets: [assigned] }, response: { problems: [] } },
+  RewindOffsets: { request: { ...member, offsets: [assigned] }, response: { problems: [], memberEpoch: 8 } },
   InitTransactions: {
     request: { transactionalId: 'payments', timeoutMs: 30_000, producerId: -1, producerEpoch: -1 },
     response: { producerId: 1000, producerEpoch: 0 },

@@ -1189,6 +1189,18 @@ export const messageRows: Readonly<Record<string, MessageRow>> = {
       + 'harm.',
     fields: commitFields, response: [problems], errors: commitErrors,
   },
+  RewindOffsets: {
+    api: 74, kind: 'request', since: 6, operation: 'read', resource: 'group',
+    about: 'Like CommitOffsets, for a member that goes back. It raises the member\'s epoch, and from then on these '
+      + 'partitions refuse commits with an older one. So a commit that arrives late can\'t undo it.',
+    fields: commitFields,
+    response: [
+      problems,
+      field('memberEpoch', 'i32', 'The lowest epoch for further commits. If it is higher than yours, send offsets that '
+        + 'got STALE_MEMBER_EPOCH again with it. For SyncGroup, keep the epoch that you have.'),
+    ],
+    errors: commitErrors,
+  },
   InitTransactions: {
     api: 120, kind: 'request', since: 3, operation: 'write', resource: 'transaction',
     about: 'Makes the sender the only producer with this transactional id, and aborts its open transaction.',

@@ -3,7 +3,10 @@
  * the table.
  * Runs on: every thread, and browsers. Touches: nothing.
  */
-export const protocolVersion = 5
+export const protocolVersion = 6
+
+/** From this version on, a broker knows RewindOffsets. An older one closes the connection. */
+export const rewindProtocolVersion = 6
 
 /** From this version on, an error and a Failure go on with an ErrorDetail. */
 export const reasonProtocolVersion = 5

@@ -14,13 +14,18 @@
 import { uuidFromRandom } from '#core/base/bytes/uuid.js'
 import type { ErrorName } from '#core/base/errors/error-table.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
-import { Api, type AssignedPartition, readGroupChangedPush } from '#core/wire/protocol/codecs.generated.js'
+import {
+  Api,
+  type AssignedPartition,
+  type CommitOffsetsResponse,
+  readGroupChangedPush,
+} from '#core/wire/protocol/codecs.generated.js'
 import type { Call, ConnectionUser } from '../connection.js'
 import type { FeedPart, FeedPlace, Taken, TransactionalMember } from '../consumer-feed.js'
 import type { ConsumedPlace, TopicPartition } from '../consumer-options.js'
 import { CallTimes } from './call-times.js'
 import { type ConsumerDriver, type DrivenConsumer, warn } from './consumer-driver.js'
-import { advanceOffsets, commitOffsets, joinGroup, leaveGroup, syncGroup } from './group-calls.js'
+import { advanceOffsets, commitOffsets, joinGroup, leaveGroup, rewindOffsets, syncGroup } from './group-calls.js'
 import { GroupPartitions, keyOf } from './group-partitions.js'
 import { type GroupSettings, settingsOf } from './group-settings.js'
 import {
@@ -66,6 +71,8 @@ export class GroupMember implements ConsumerDriver {
   private readonly sureForMs: number
   private memberId = newMemberId()
   private memberEpoch = 0
+  /** The epoch after the last commit backwards. It is for commits only: a sync's epoch says which answer was seen. */
+  private rewoundEpoch = 0
   private confirmedAtMs = 0
   /** The clock is read once per record, when the feed asks whether it may hand the record out. */
   private nowMs = 0
@@ -184,7 +191,7 @@ export class GroupMember implements ConsumerDriver {
 
   leaveCommitsToTransactions(): TransactionalMember {
     this.settings = { ...this.settings, commit: 'manual' }
-    return { identity: () => this.identity, holds: (part) => this.held.get(keyOf(part)) === part }
+    return { identity: () => this.committer, holds: (part) => this.held.get(keyOf(part)) === part }
   }
 
   private storeAt(part: FeedPart, position: number): Promise<boolean> {
@@ -201,20 +208,34 @@ export class GroupMember implements ConsumerDriver {
     return { group: this.settings.group, memberId: this.memberId, memberEpoch: this.memberEpoch }
   }
 
+  private get committer(): GroupMember['identity'] {
+    return { ...this.identity, memberEpoch: Math.max(this.memberEpoch, this.rewoundEpoch) }
+  }
+
   private async sendOffsets(
     ...[offsets, direction]: Parameters<OffsetCommits['send']>
   ): ReturnType<OffsetCommits['send']> {
     const { memberId } = this
+    const { connection } = this.consumer
+    let sentEpoch = 0
     try {
-      const sent = this.ask(() => {
+      const sent = this.ask<CommitOffsetsResponse & { readonly memberEpoch?: number }>(() => {
         // These offsets belong to the previous member id.
         if (this.memberId !== memberId) throw new StreamBusError('STALE_MEMBER_EPOCH', 'the member has joined again')
+        const request = { ...this.committer, offsets }
+        sentEpoch = request.memberEpoch
         // A frozen broker may forward this commit long after later commits have arrived through another broker.
-        const commit = direction === 'forward' && this.consumer.connection.isInCluster ? advanceOffsets : commitOffsets
-        return commit({ ...this.identity, offsets })
+        if (direction === 'back') return rewindOffsets(connection, request)
+        return (connection.isInCluster ? advanceOffsets : commitOffsets)(request)
       }, this.gone.signal)
-      this.consumer.connection.flush()
-      return (await sent).problems
+      connection.flush()
+      const { problems, memberEpoch = 0 } = await sent
+      if (memberEpoch <= sentEpoch || this.memberId !== memberId) return problems
+      this.rewoundEpoch = memberEpoch
+      // An attempt whose answer was lost has raised the epoch, or the group has. Other refusals just come again.
+      const refused = new Set(problems.map(keyOf))
+      const again = offsets.filter((one) => refused.has(keyOf(one)))
+      return again.length > 0 ? this.sendOffsets(again, direction) : problems
     } catch (error) {
       if (this.memberId === memberId) this.handleError(StreamBusError.from(error))
       throw error
@@ -324,6 +345,8 @@ export class GroupMember implements ConsumerDriver {
     const owned = Array.from(this.held.values(), ({ topicId, partition }) => ({ topicId, partition }))
     const askedAtMs = Date.now()
     const answer = await this.ask(() => syncGroup({ ...this.identity, owned }))
+    // After a commit backwards, the coordinator frees nothing until a sync has the new epoch.
+    if (this.rewoundEpoch > this.memberEpoch && answer.revoked.length > 0) this.syncSoon()
     this.memberEpoch = answer.memberEpoch
     this.heartbeat.setEpoch(answer.memberEpoch)
     this.confirmed(askedAtMs)
@@ -396,7 +419,7 @@ export class GroupMember implements ConsumerDriver {
     // Clear this only here, because more requests of the old member may have failed in the meantime.
     this.fencedBy = undefined
     this.memberId = newMemberId()
-    this.memberEpoch = 0
+    this.memberEpoch = this.rewoundEpoch = 0
     // Wait first, because a program that still hangs would block the partitions that it is assigned next.
     await Promise.all(this.leaving.values())
     await (feed.isClosed ? this.leave() : this.join())

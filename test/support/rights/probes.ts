@@ -63,6 +63,7 @@ const messages: readonly Row[] = [
   ['read group', 'SyncGroup GroupHeartbeat LeaveGroup ReportFlow'],
   ['read group + read topic', 'JoinGroup', { assignor: 'none' }],
   ['read group + read topic', 'CommitOffsets AdvanceOffsets CommitInTransaction', { group: 'shop.z', memberId: '' }],
+  ['read group + read topic', 'RewindOffsets', { group: 'shop.z', memberId: '' }],
   ['delete group + read topic', 'DeleteOffsets'],
   ['delete group', 'DeleteGroup', { group: gone }],
   ['describe topic', 'OpenQueue', { isWorker: false, settings: noLetters }],

@@ -99,6 +99,20 @@ describe('GroupCoordinator', () => {
       expect(committed()[0]).to.deep.equal([0, 2])
     })
 
+    it('refuse the commits from before a RewindOffsets, for its partitions only', () => {
+      const a = new Client('a')
+      a.join()
+      const offsets = [{ topicId: orders, partition: 0, offset: 2, leaderEpoch: 0, metadata: '' }]
+      const rewind = { group: 'shop', memberId: 'a', memberEpoch: a.epoch, offsets }
+      expect(fixture.ask('RewindOffsets', rewind)).to.deep.equal({ problems: [], memberEpoch: a.epoch + 1 })
+      expect([a.commit(0, 9).length, a.commit(1, 9).length]).to.deep.equal([1, 0])
+      const repeated = fixture.ask('RewindOffsets', rewind)
+      expect([repeated.problems.length, repeated.memberEpoch]).to.deep.equal([1, a.epoch + 1])
+      expect(committed().map(([, offset]) => offset)).to.deep.equal([2, 9])
+      expect(numbersOf(a.sync().assigned)).to.deep.equal([0, 1, 2, 3])
+      expect(a.commit(0, 3)).to.deep.equal([])
+    })
+
     it('get a partition only after its owner let go', () => {
       const a = new Client('a')
       const b = new Client('b')
