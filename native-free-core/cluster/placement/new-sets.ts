@@ -57,8 +57,10 @@ export function newMember(copyNumber: number, broker: BrokerImage, state: SetMem
   return { raftId: copyIdOf(copyNumber, broker.brokerId), storageId: broker.storageId ?? '', state }
 }
 
+export type InRack = Pick<BrokerImage, 'rack'>
+
 /** Counts the brokers in `others` that share the broker's rack, and so fail together with it. */
-export function inSameRack({ rack = '' }: BrokerImage, others: readonly BrokerImage[]): number {
+export function inSameRack({ rack = '' }: InRack, others: readonly InRack[]): number {
   return rack === '' ? 0 : others.filter((other) => other.rack === rack).length
 }
 

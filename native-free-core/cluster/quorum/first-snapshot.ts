@@ -12,7 +12,7 @@ import { MetadataImage } from '../metadata/metadata-image.js'
 import type { RestoredRaft } from '../metadata/metadata-node.js'
 import { MetadataState } from '../metadata/metadata-state.js'
 import { confStateOf, EntryType, type RaftSnapshot } from '../metadata/raft/raft-types.js'
-import { voterCountFor } from './voters.js'
+import { firstVoters } from './voters.js'
 
 /** The lost brokers may have used numbers that the survivor never saw. Every counter leaps past them. */
 const leap = 1_000_000
@@ -32,8 +32,8 @@ export function foundingSnapshot(
   for (const one of founders) {
     change(image, index, { broker: { ...registrationOf(one), raftId: copyIdOf(1, one.brokerId), clearedVersion: 0 } })
   }
-  const others = founders.map(({ brokerId }) => brokerId).filter((brokerId) => brokerId !== founder)
-  const voters = [founder, ...others].slice(0, voterCountFor(founders.length)).map((id) => copyIdOf(1, id))
+  const inOrder = [...founders].sort((a, b) => Number(b.brokerId === founder) - Number(a.brokerId === founder))
+  const voters = firstVoters(inOrder).map(({ brokerId }) => copyIdOf(1, brokerId))
   return { index, term: (restored.hardState?.term ?? 0) + 1, confState: confStateOf(voters), data: image.encode() }
 }
 

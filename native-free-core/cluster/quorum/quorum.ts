@@ -180,14 +180,19 @@ export class Quorum {
     }
     if (lastIndex !== this.lastEntry.index) this.lastEntry = { index: lastIndex, at: this.now }
     if (transferee !== 0) return
-    const { registered } = this
-    const members = progress.map((one) => ({ id: one.id, isVoter: !one.isLearner, health: this.healthOf(one, commit) }))
-    if (this.isLeaving || !registered.includes(raft.id)) {
+    const { image } = this.node
+    const members = progress.map((one) => ({
+      id: one.id,
+      isVoter: !one.isLearner,
+      health: this.healthOf(one, commit),
+      rack: image.brokerById(brokerOfCopy(one.id))?.rack ?? '',
+    }))
+    if (this.isLeaving || !this.registered.includes(raft.id)) {
       const heir = members.find(({ id, isVoter, health }) => id !== raft.id && isVoter && health === 'active')
       if (heir !== undefined) return raft.transferLeader(heir.id)
     }
     if (this.node.appliedIndex < lastIndex) return
-    const change = nextVoterChange(members, registered, raft.id)
+    const change = nextVoterChange(members, image.brokers, raft.id)
     if (change !== undefined) return raft.proposeConfChange({ changes: [change] })
     const isLevel =
       members.every(({ health }) => health === 'active') && progress.every(({ match }) => match === lastIndex)

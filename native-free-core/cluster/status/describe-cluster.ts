@@ -17,7 +17,7 @@ import { brokenLinksOf, faultOf } from './link-faults.js'
 import { isBehind, problemsOf } from './problems.js'
 import { nameOf, shareOf } from './partition-counts.js'
 
-interface Circumstances extends Pick<ClusterDocument, 'metadataLeader' | 'events'> {
+interface Circumstances extends Pick<ClusterDocument, 'metadataLeader' | 'metadataVoters' | 'events'> {
   readonly links: readonly PeerLink[]
   readonly replaceAfterMs: number
   /** Set only while this broker has no majority. */
@@ -26,13 +26,14 @@ interface Circumstances extends Pick<ClusterDocument, 'metadataLeader' | 'events
 
 export function describeCluster(
   state: ClusterState,
-  { metadataLeader, events, links, replaceAfterMs, minority }: Circumstances,
+  { metadataLeader, metadataVoters = [], events, links, replaceAfterMs, minority }: Circumstances,
 ): ClusterDocument {
   const { image, cluster } = state
   const sets = cluster.sets.filter(({ members }) => members.length > 0)
   const brokenLinks = brokenLinksOf(state)
   return {
     metadataLeader,
+    metadataVoters,
     brokers: image.brokers.map((broker) => brokerStatus(state, broker, links)),
     sets: sets.map((set) => setStatus(state, set)),
     moves: [
@@ -42,7 +43,7 @@ export function describeCluster(
     waitingMoves: waitingToMove(image).length,
     isRebalancing: cluster.isRebalancing === true,
     brokenLinks,
-    problems: problemsOf(state, { metadataLeader, replaceAfterMs, brokenLinks, minority }),
+    problems: problemsOf(state, { metadataLeader, metadataVoters, replaceAfterMs, brokenLinks, minority }),
     events,
   }
 }

@@ -16,6 +16,7 @@ import { faultOf } from './link-faults.js'
 import { cutOffProblem, linkProblems, silenceOf } from './network-problems.js'
 import { listed, partitionsText, spanText } from './partition-counts.js'
 import { rotationProblems } from './rotation-problems.js'
+import { voterProblems } from './voter-problems.js'
 
 type Problems = Generator<ClusterProblem>
 
@@ -25,6 +26,7 @@ const note = (what: string, remedy: string): ClusterProblem => ({ severity: 'not
 
 interface ProblemInputs {
   readonly metadataLeader: number
+  readonly metadataVoters: readonly number[]
   readonly replaceAfterMs: number
   readonly brokenLinks: readonly BrokenLink[]
   readonly minority: Minority | undefined
@@ -43,6 +45,7 @@ export function problemsOf(state: ClusterState, situation: ProblemInputs): Clust
     ...kafkaProblems(state, 'internal', 'kafkaPort'),
     ...kafkaProblems(state, 'external', 'kafkaExternalPort'),
     ...notes(state),
+    ...voterProblems(state.image.brokers, situation.metadataVoters),
     ...rotationProblems(state),
   ]
   return ['critical', 'warning', 'note'].flatMap((wanted) => all.filter(({ severity }) => severity === wanted))

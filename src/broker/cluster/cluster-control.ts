@@ -136,6 +136,10 @@ export class ClusterControl {
   document(): ClusterDocument {
     const document = describeCluster(this.state(), {
       metadataLeader: this.options.metadataLeader(),
+      metadataVoters: this.options
+        .metadataVoters()
+        .map(brokerOfCopy)
+        .sort((a, b) => a - b),
       events: this.events.list(),
       links: this.options.peers.links(),
       minority: this.leaders.minority,

@@ -238,6 +238,7 @@ export class ClusterMember {
     const { config, log, wantedShards } = this.options
     const { peers } = this
     this.shardCount = shardCountFor(metadata.image.cluster!.slotCount, wantedShards, config.journalMemoryBytes)
+    const voters = () => this.quorum.status.voters
     this.startedControl = new ClusterControl({
       config,
       log,
@@ -246,12 +247,12 @@ export class ClusterMember {
       shardCount: this.shardCount,
       image: () => metadata.image,
       metadataLeader: () => this.quorum.status.leader,
+      metadataVoters: voters,
       propose: (command) => metadata.propose(command),
       replaceDisk: (brokerId) => this.membership.replaceDisk(brokerId),
       endOf: this.options.endOf,
       checkCapacity: this.options.checkCapacity,
     })
-    const voters = () => this.quorum.status.voters
     this.monitor = new CutOffMonitor({ config, log, peers, control: this.control, image: () => metadata.image, voters })
     this.control.onReport(() => this.noteProgress())
     peers.handle('applied', (version) => this.whenApplied(Number(version)))

@@ -17,6 +17,8 @@ export interface ControlOptions {
   image(): MetadataImage
   /** Returns -1 if the metadata has no leader. */
   metadataLeader(): number
+  /** Raft ids. */
+  metadataVoters(): readonly number[]
   propose(command: MetadataCommand): Promise<unknown>
   /** Replaces a broker's registered data folder with the empty one that it has started with. */
   replaceDisk(brokerId: number): Promise<void>

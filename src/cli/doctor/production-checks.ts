@@ -6,6 +6,7 @@ import { archiveProblemsOf } from '#core/archive/archive-summary.js'
 import { runningSource } from '#core/base/config/setting-sources.js'
 import { bytesText, latencyText, percentText, spanText } from '#core/base/text/quantities.js'
 import { listed } from '#core/cluster/status/partition-counts.js'
+import { voterProblems } from '#core/cluster/status/voter-problems.js'
 import { quoted } from '#core/base/text/shell-words.js'
 import { printable } from '#src/terminal/text-width.js'
 import { countOf } from '../output.js'
@@ -36,7 +37,7 @@ export const productionChecks: readonly ProductionCheck[] = [
   { name: 'logins', line: 'Every client must log in.', ofBroker: logins },
   { name: 'secret', line: "The cluster's secret is in a file, so you can rotate it.", ofBroker: secret },
   { name: 'copies', line: 'Every topic has three copies or more, all in sync.', ofCluster: copies },
-  { name: 'racks', line: 'Every replica set keeps its majority if one rack fails.', ofCluster: racks },
+  { name: 'racks', line: 'The metadata and every replica set keep a majority if one rack fails.', ofCluster: racks },
   { name: 'clocks', line: "The brokers' clocks agree within a second.", ofCluster: clocks },
   { name: 'time server', line: 'A time server sets every clock.', ofBroker: timeServer },
   { name: 'disk', line: 'Records are on a local disk that syncs within 10 ms.', ofBroker: disk },
@@ -146,6 +147,8 @@ function* racks({ cluster }: Survey): Verdicts {
   const rackOf = new Map(cluster.brokers.map(({ brokerId, rack }) => [brokerId, rack]))
   const names = [...new Set(rackOf.values())]
   if (names.length < 3) return yield ['warn', `all brokers are in ${listed('rack', names)}`, remedy]
+  for (const note of voterProblems(cluster.brokers, cluster.metadataVoters ?? []))
+    yield ['warn', note.what, note.remedy]
   for (const name of names) {
     const { length } = cluster.sets.filter((set) => {
       const inRack = set.copies.filter(({ brokerId }) => rackOf.get(brokerId) === name)

@@ -86,6 +86,15 @@ describe('doctor --production', () => {
     })
   }
 
+  it("warns if one rack has the majority of the metadata's voters", () => {
+    const survey = sound()
+    survey.cluster.brokers[3]!.rack = 'zone-0'
+    const withVoters = (...metadataVoters: number[]) =>
+      openIn({ ...survey, cluster: { ...survey.cluster, metadataVoters } })
+    expect(withVoters(0, 1, 2)).to.not.include('warn racks')
+    expect(withVoters(0, 1, 3)).to.include('warn racks')
+  })
+
   it("names the error of a folder that it can't examine, and doesn't pass the backups", async () => {
     const missing = `${tmpdir()}/streambus-missing-${process.pid}`
     for (const [dataFolder, expected] of [

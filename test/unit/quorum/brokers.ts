@@ -27,8 +27,8 @@ export function empty(brokerId: number, changed: Partial<Identity> = {}): Identi
   return member(brokerId, { state: 'empty', raftId: 0, ...changed })
 }
 
-export function founded(size = 3): RaftSnapshot {
-  const founders = Array.from({ length: size }, (_, id) => empty(id))
+export function founded(size = 3, racks = ''): RaftSnapshot {
+  const founders = Array.from({ length: size }, (_, id) => empty(id, { rack: racks[id] ?? '' }))
   return foundingSnapshot({ snapshot: noSnapshot, hardState: undefined, entries: [] }, 0, founders, 1)
 }
 

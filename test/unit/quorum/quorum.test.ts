@@ -19,8 +19,13 @@ class Network {
   packets: { from: number; to: number; bytes: Uint8Array }[] = []
   private readonly instance = newRaftInstance(1)
 
-  constructor(size: number, ticks = 40) {
-    this.start(0, copyIdOf(1, 0), { snapshot: founded(size), hardState: { term: 1, vote: 0, commit: 1 }, entries: [] })
+  /** `racks` has one letter for each broker. */
+  constructor(size: number, ticks = 40, racks = '') {
+    this.start(0, copyIdOf(1, 0), {
+      snapshot: founded(size, racks),
+      hardState: { term: 1, vote: 0, commit: 1 },
+      entries: [],
+    })
     for (let id = 1; id < size; id++) this.start(id, copyIdOf(1, id), blank)
     this.tick(ticks)
   }
@@ -167,6 +172,42 @@ describe('the metadata quorum', () => {
     network.start(4, copyIdOf(2, 4), blank)
     network.tick(20)
     expect(network.voters(4)).to.deep.equal([0, 1, 2, 3, 4])
+  })
+
+  it('is founded with its voters in different racks', () => {
+    const votersOf = (racks: string) => founded(racks.length, racks).confState.voters.map(brokerOfCopy)
+    expect(votersOf('aabc')).to.have.members([0, 2, 3])
+    expect(votersOf('aaabbbccc')).to.have.members([0, 1, 3, 4, 6])
+    expect(votersOf('aaabc')).to.have.members([0, 3, 4])
+    expect(votersOf('aaabb')).to.have.length(5)
+  })
+
+  it('spreads its voters once the brokers have racks, and then survives the loss of the largest rack', () => {
+    const network = new Network(7)
+    for (const [id, rack] of 'aaaabbc'.split('').entries()) {
+      network.propose(0, { type: 'renewBroker', version: 1, ...empty(id, { rack }), clearedVersion: 0 })
+    }
+    for (let tick = 0; tick < 40; tick++) {
+      network.tick(1)
+      expect(network.voters(0).length).to.be.oneOf([5, 6])
+    }
+    expect(network.voters(6)).to.deep.equal([0, 1, 4, 5, 6])
+    for (const id of [0, 1, 2, 3]) network.down.add(id)
+    for (const id of [4, 5, 6]) network.brokers[id]!.quorum.brokerDown(0)
+    network.propose(6, newTopic('t'))
+    network.tick(30)
+    expect(network.node(4).image.topicByName('t')).to.not.equal(undefined)
+  })
+
+  it('gives a rack its vote back after an outage', () => {
+    const network = new Network(4, 40, 'aabc')
+    network.silence(3)
+    network.tick(280)
+    expect(network.voters(0)).to.deep.equal([0, 1, 2])
+    network.down.clear()
+    network.tick(40)
+    expect(network.voters(0)).to.deep.equal([0, 2, 3])
+    expect(network.brokers[0]!.quorum.isQuiet).to.equal(true)
   })
 
   it("gives a new disk none of the old one's messages, and then its vote", () => {
