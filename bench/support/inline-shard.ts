@@ -454,6 +454,8 @@ export class InlineBroker {
     to.view.setUint32(into + ColdReadRequest.maxBytesAt, maxFetchBytes, true)
     to.view.setUint32(into + ColdReadRequest.pathLengthAt, path.length, true)
     to.view.setFloat64(into + ColdReadRequest.limitAt, view.getFloat64(at + FetchColdReply.limitAt, true), true)
+    const limitOffset = view.getFloat64(at + FetchColdReply.limitOffsetAt, true)
+    to.view.setFloat64(into + ColdReadRequest.limitOffsetAt, limitOffset, true)
     to.view.setFloat64(into + ColdReadRequest.offsetAt, pending.offset, true)
     const highWatermark = view.getFloat64(at + FetchColdReply.highWatermarkAt, true)
     to.view.setFloat64(into + ColdReadRequest.highWatermarkAt, highWatermark, true)

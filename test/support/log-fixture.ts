@@ -94,7 +94,13 @@ export function contents(disk: Disk, suffix: RegExp, folder = logFolder): Record
 /** Whole batches from the one that holds `offset` on, found and read as the read thread does it. */
 export function readFrom(disk: Disk, log: SegmentedLog, offset: number, maxBytes: number): Uint8Array {
   const segment = log.segmentFor(offset)!
-  const wanted = { offset, highWatermark: log.endOffset, endPosition: segment.sizeBytes, maxBytes }
+  const wanted = {
+    offset,
+    highWatermark: log.endOffset,
+    endPosition: segment.sizeBytes,
+    endOffset: segment.endOffset,
+    maxBytes,
+  }
   const reader = new SegmentReader(disk)
   const range = reader.find(segment.path, 0, wanted)
   const bytes = new Uint8Array(range.lengthBytes)

@@ -105,6 +105,7 @@ export class ReadLoop {
         offset: view.getFloat64(at + ColdReadRequest.offsetAt, true),
         highWatermark: view.getFloat64(at + ColdReadRequest.highWatermarkAt, true),
         endPosition: view.getFloat64(at + ColdReadRequest.limitAt, true),
+        endOffset: view.getFloat64(at + ColdReadRequest.limitOffsetAt, true),
         maxBytes: view.getUint32(at + ColdReadRequest.maxBytesAt, true),
       }
       const range = this.reader.find(path, partitionId, wanted, rewrites)

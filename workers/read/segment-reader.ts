@@ -3,17 +3,24 @@
  * Runs on: read worker. Touches: segment and index files, read only; keeps descriptors open while they are used and the
  * files are there: the space of a removed file is free only when nobody has it open.
  */
+import type { ReadAt } from '#core/storage/log/batch-scanner.js'
+import { parseSegmentFileName } from '#core/storage/log/index-format.js'
 import type { Disk, FileHandle } from '../shared/disk.js'
 import { findBatch, type WantedBatch, wholeBatches } from '../shared/segmented-log/batch-finder.js'
+import type { SegmentBounds } from '../shared/segmented-log/offset-check.js'
 
 /** The range to read from a segment. The file may extend past the high watermark: see WantedBatch. */
-export interface WantedRange extends Omit<WantedBatch, 'fromPosition'> {
+export interface WantedRange extends Pick<WantedBatch, 'offset' | 'highWatermark'> {
+  /** How far the file is written, and the offset there. That is 0 if it isn't known. */
+  readonly endPosition: number
+  readonly endOffset: number
   /** At least one batch is read, whatever its size. */
   readonly maxBytes: number
 }
 
 export interface FoundRange {
   readonly segment: OpenSegment
+  readonly bounds: SegmentBounds
   readonly partitionId: number
   readonly position: number
   /** Covers at least the first batch. The last batch may be cut off. */
@@ -24,6 +31,7 @@ export interface FoundRange {
 export interface OpenSegment {
   readonly path: string
   readonly file: FileHandle
+  readonly read: ReadAt
   readonly baseOffset: number
   /**
    * The positions where reads ended, keyed by the next offset. Most readers continue there and need no index lookup.
@@ -58,28 +66,35 @@ export class SegmentReader {
    * chain. `rewrites` distinguishes the files that compaction writes under the same name.
    */
   find(path: string, partitionId: number, wanted: WantedRange, rewrites = 0): FoundRange {
-    const { endPosition, highWatermark, maxBytes, offset } = wanted
+    const { endPosition, endOffset, highWatermark, maxBytes, offset } = wanted
     const segment = this.segment(path, partitionId, rewrites)
     const fromPosition = segment.ends.get(offset) ?? this.indexedPosition(segment, offset, endPosition)
-    segment.ends.delete(offset)
-    const { position, sizeBytes } = findBatch(path, (into, at) => this.disk.read(segment.file, into, at), {
+    const start = segment.ends.delete(offset) ? offset : 'listed'
+    const bounds = { path, baseOffset: segment.baseOffset, endOffset, sizeBytes: endPosition }
+    const { position, sizeBytes } = findBatch(this.disk, bounds, segment.read, {
       fromPosition,
-      endPosition,
+      start,
       offset,
       highWatermark,
     })
     const lengthBytes = Math.min(Math.max(sizeBytes, maxBytes), endPosition - position)
-    return { segment, partitionId, position, lengthBytes, highWatermark }
+    return { segment, bounds, partitionId, position, lengthBytes, highWatermark }
   }
 
   /**
    * Reads a range into `view` at `at`, and returns the length of the whole batches in it. Returns 0 if the file ends
    * before the first batch does.
    */
-  read({ segment, position, lengthBytes, highWatermark }: FoundRange, view: DataView, at: number): number {
+  read({ segment, bounds, position, lengthBytes, highWatermark }: FoundRange, view: DataView, at: number): number {
     const into = new Uint8Array(view.buffer, view.byteOffset + at, lengthBytes)
     const count = this.disk.read(segment.file, into, position)
-    const whole = wholeBatches(view, at, count, highWatermark)
+    const whole = wholeBatches(this.disk, bounds, segment.read, {
+      view,
+      at,
+      position,
+      lengthBytes: count,
+      highWatermark,
+    })
     if (whole.lengthBytes > 0) rememberEnd(segment, whole.endOffset, position + whole.lengthBytes)
     return whole.lengthBytes
   }
@@ -137,7 +152,8 @@ export class SegmentReader {
       return known
     }
     const file = this.disk.open(path, 'read')
-    const segment = { path, file, baseOffset: baseOffsetOf(path), ends: new Map<number, number>(), isUsed: true }
+    const read: ReadAt = (into, position) => this.disk.read(file, into, position)
+    const segment = { path, file, read, baseOffset: baseOffsetOf(path), ends: new Map<number, number>(), isUsed: true }
     this.open.set(key, segment)
     if (this.open.size > maxOpenSegments) this.closeOldest()
     return segment
@@ -184,6 +200,7 @@ function rememberEnd({ ends }: OpenSegment, nextOffset: number, position: number
   ends.set(nextOffset, position)
 }
 
+/** A chunk of the archive's cache is not named after its offsets, so it counts as beginning at 0. */
 function baseOffsetOf(path: string): number {
-  return Number(path.slice(path.lastIndexOf('/') + 1, -'.log'.length))
+  return parseSegmentFileName(path.slice(path.lastIndexOf('/') + 1))?.baseOffset ?? 0
 }

@@ -141,6 +141,7 @@ export class PartitionReads {
       ...window,
       path: encodeUtf8(segment.path),
       limit: segment.sizeBytes,
+      limitOffset: segment.endOffset,
       rewrites: this.shard.rewrites.of(identity.partitionId),
       isProbe: (flags & FetchFlag.probe) !== 0,
     })
@@ -159,6 +160,7 @@ export class PartitionReads {
       endOffset: Number.MAX_SAFE_INTEGER,
       path: encodeUtf8(chunk.path),
       limit: chunk.sizeBytes,
+      limitOffset: 0,
       rewrites: this.shard.rewrites.of(partition.identity.partitionId),
       isProbe: (flags & FetchFlag.probe) !== 0,
     })

@@ -195,7 +195,7 @@ export class ReplyPort {
     requestId: number,
     highWatermark: number,
     logStartOffset: number,
-    { path, limit, rewrites, aborted, endOffset, isProbe }: ColdStretch,
+    { path, limit, limitOffset, rewrites, aborted, endOffset, isProbe }: ColdStretch,
   ): void {
     const named = isProbe ? [] : aborted
     const abortedAt = FetchColdReply.pathAt + path.length
@@ -204,6 +204,7 @@ export class ReplyPort {
     this.setAborted(at + abortedAt, named)
     this.view.setFloat64(at + FetchColdReply.endOffsetAt, endOffset, true)
     this.view.setFloat64(at + FetchColdReply.limitAt, limit, true)
+    this.view.setFloat64(at + FetchColdReply.limitOffsetAt, limitOffset, true)
     this.view.setUint32(at + FetchColdReply.rewritesAt, rewrites, true)
     this.view.setUint32(at + FetchColdReply.pathLengthAt, path.length, true)
     this.replies.bytes.set(path, at + FetchColdReply.pathAt)
@@ -335,6 +336,7 @@ interface DescribedPartition {
 interface ColdStretch extends AbortedWindow {
   readonly path: Uint8Array
   readonly limit: number
+  readonly limitOffset: number
   readonly rewrites: number
   readonly isProbe: boolean
 }

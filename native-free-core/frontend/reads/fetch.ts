@@ -157,6 +157,7 @@ export class Fetch implements ReplyHandler, ColdRead {
   /** A segment that was deleted before it could be read. */
   gonePath = ''
   limit = 0
+  limitOffset = 0
   endOffset = 0
   aborted = noneAborted
   rewrites = 0
@@ -441,6 +442,7 @@ export class FetchService {
     const { view, bytes } = replies
     const pathAt = at + FetchColdReply.pathAt
     fetch.limit = view.getFloat64(at + FetchColdReply.limitAt, true)
+    fetch.limitOffset = view.getFloat64(at + FetchColdReply.limitOffsetAt, true)
     fetch.rewrites = view.getUint32(at + FetchColdReply.rewritesAt, true)
     fetch.path = decodeUtf8(bytes, pathAt, pathAt + view.getUint32(at + FetchColdReply.pathLengthAt, true))
     fetch.isRepeated = fetch.path === fetch.gonePath

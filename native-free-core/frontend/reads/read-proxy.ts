@@ -28,6 +28,7 @@ export interface ColdRead {
   readonly isRepeated: boolean
   /** The file is settled up to here. */
   readonly limit: number
+  readonly limitOffset: number
   /** The RewriteCounter when the shard named the file. */
   readonly rewrites: number
   readonly offset: number
@@ -152,6 +153,7 @@ export class ReadProxy implements ReplySource {
     view.setUint32(at + ColdReadRequest.maxBytesAt, Math.min(read.coldBytes, largest), true)
     view.setUint32(at + ColdReadRequest.pathLengthAt, path.length, true)
     view.setFloat64(at + ColdReadRequest.limitAt, read.limit, true)
+    view.setFloat64(at + ColdReadRequest.limitOffsetAt, read.limitOffset, true)
     view.setFloat64(at + ColdReadRequest.offsetAt, read.offset, true)
     view.setFloat64(at + ColdReadRequest.highWatermarkAt, read.endOffset, true)
     view.setUint32(at + ColdReadRequest.isRepeatedAt, read.isRepeated ? 1 : 0, true)

@@ -12,6 +12,13 @@ import { BatchLayout, type BatchProblem, batchHeaderBytes, checkBatchHeader, Rec
 /** Reads from `position` until `into` is full or the file ends. Returns the number of bytes read. */
 export type ReadAt = (into: Uint8Array, position: number) => number
 
+/** Reads a base offset that hasn't been checked. A damaged one may be any number. */
+export function storedOffsetAt(view: DataView, position: number): number {
+  return view.getInt32(position) * 0x1_0000_0000 + view.getUint32(position + 4)
+}
+
+const offsetField = new Uint8Array(8)
+const offsetView = new DataView(offsetField.buffer)
 const minWindowBytes = 512
 /**
  * After a batch of at least this size, a headers-only scan reads just the next header instead of filling the window.
@@ -79,6 +86,15 @@ export class BatchScanner {
     }
     this.next = this.position + this.sizeBytes
     return true
+  }
+
+  /** The base offset of the batch that `advance` comes to next, or undefined at the end. The window doesn't move. */
+  nextBaseOffset(): number | undefined {
+    const { next } = this
+    const end = next + offsetField.length
+    if (end > this.end) return undefined
+    if (end <= this.windowEnd) return storedOffsetAt(this.batch.view, next - this.windowStart)
+    return this.read(offsetField, next) === offsetField.length ? storedOffsetAt(offsetView, 0) : undefined
   }
 
   /** Returns the whole current batch of a 'crc' scan. It is valid until the next `advance`. */

@@ -73,21 +73,22 @@ export function lookUpTimeOffset(view: DataView, count: number, relativeOffset: 
 }
 
 /**
- * Counts the leading entries that strictly ascend, as they must; the rest were torn. A first entry of zeros is blank,
- * because no entry points to the batch at position 0.
+ * Counts the leading entries that strictly ascend, as they must; the rest were torn. A first entry of zeros is blank
+ * unless a second one follows: the batch at position 0 has an entry only if it is beside a gap.
  */
 export function validOffsetEntries(view: DataView): number {
   const count = Math.floor(view.byteLength / offsetEntryBytes)
   let offset = -1
-  let position = 0
-  for (let index = 0; index < count; index++) {
+  let position = -1
+  let index = 0
+  for (; index < count; index++) {
     const nextOffset = relativeOffsetAt(view, index)
     const nextPosition = positionAt(view, index)
-    if (nextOffset <= offset || nextPosition <= position) return index
+    if (nextOffset <= offset || nextPosition <= position) break
     offset = nextOffset
     position = nextPosition
   }
-  return count
+  return offset === 0 && position === 0 ? 0 : index
 }
 
 /**

@@ -8,7 +8,9 @@ export interface PullRange {
   readonly path: string
   readonly offset: number
   readonly highWatermark: number
+  /** The end of the segment. */
   readonly endPosition: number
+  readonly endOffset: number
   /** See RewriteCounter. */
   readonly rewrites: number
 }

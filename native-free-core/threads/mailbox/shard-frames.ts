@@ -133,7 +133,7 @@ export const fetchReplyReserveBytes = FetchReply.rangesAt + maxFetchRanges * Fet
 /**
  * Fetch reply that points into a segment (ReplyType.fetchCold): send a coldRead with the fetch's offset and maxBytes
  * to the read thread. It begins as the other one. The file is settled up to limit f64 @40; path length u32 @48, the
- * RewriteCounter u32 @52, path UTF-8 @56, then the aborted transactions. Nothing from the end offset f64 @24 on may be
+ * RewriteCounter u32 @52, path UTF-8 @64, then the aborted transactions. Nothing from the end offset f64 @24 on may be
  * read. Finding the batch is the read thread's work.
  */
 export const FetchColdReply = {
@@ -144,12 +144,14 @@ export const FetchColdReply = {
   limitAt: 40,
   pathLengthAt: 48,
   rewritesAt: 52,
-  pathAt: 56,
+  /** f64: the offset at the limit, or 0 if it isn't known. */
+  limitOffsetAt: 56,
+  pathAt: 64,
 } as const
 
 /**
  * To the read thread: maxBytes u32 @8, path length u32 @12, limit f64 @16, offset f64 @24, high watermark f64 @32, u32
- * @40 (1: the shard names this file for the second time), the RewriteCounter u32 @44, path UTF-8 @48. It answers with
+ * @40 (1: the shard names this file for the second time), the RewriteCounter u32 @44, path UTF-8 @60. It answers with
  * whole batches from the one that holds the offset on, below the high watermark: at least one, whatever maxBytes says,
  * as long as that is no more than a batch may have.
  */
@@ -163,7 +165,9 @@ export const ColdReadRequest = {
   rewritesAt: 44,
   /** i32: the index of a shared block that may take the batches, or -1. */
   blockAt: 48,
-  pathAt: 52,
+  /** See FetchColdReply. */
+  limitOffsetAt: 52,
+  pathAt: 60,
 } as const
 /** From the read thread: request id, error code, then length u32 @8, and the bytes @16 unless the block has them. */
 export const ColdReadReply = { lengthAt: 8, isInBlockAt: 12, bytesAt: 16 } as const

@@ -88,6 +88,7 @@ describe('the read thread', () => {
     view.setUint32(at + ColdReadRequest.pathLengthAt, bytes.length, true)
     view.setUint32(at + ColdReadRequest.isRepeatedAt, Number(isRepeated), true)
     view.setFloat64(at + ColdReadRequest.limitAt, sizes.get(path)!, true)
+    view.setFloat64(at + ColdReadRequest.limitOffsetAt, 0, true)
     view.setFloat64(at + ColdReadRequest.offsetAt, offset, true)
     view.setFloat64(at + ColdReadRequest.highWatermarkAt, 100, true)
     requests.bytes.set(bytes, at + ColdReadRequest.pathAt)

@@ -34,7 +34,7 @@ describe('the segment reader', () => {
   })
 
   function read(offset: number, maxBytes: number, highWatermark = recordCount): Uint8Array {
-    const wanted = { offset, highWatermark, endPosition: segment.sizeBytes, maxBytes }
+    const wanted = { offset, highWatermark, endPosition: segment.sizeBytes, endOffset: segment.endOffset, maxBytes }
     const range = reader.find(segment.path, 1, wanted)
     const bytes = new Uint8Array(range.lengthBytes)
     return bytes.subarray(0, reader.read(range, new DataView(bytes.buffer), 0))

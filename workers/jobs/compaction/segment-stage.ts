@@ -78,8 +78,6 @@ export class SegmentStage {
     space.requireFreeSpace()
     segment.write([batches])
     space.disk.sync(segment.openFile())
-    forEachBatch(batches, 0, batches.length, ({ lastOffset, sizeBytes, maxTimestamp }) =>
-      segment.note(lastOffset, sizeBytes, maxTimestamp, space.plan.config.indexIntervalBytes),
-    )
+    forEachBatch(batches, 0, batches.length, (batch) => segment.note(batch, space.plan.config.indexIntervalBytes))
   }
 }

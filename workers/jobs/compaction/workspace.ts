@@ -10,7 +10,7 @@ import type { RecordBatchView } from '#core/storage/log/record-batch.js'
 import type { CompactionPlan, SealedSegment, SourceSegment } from '#core/threads/mailbox/compaction-messages.js'
 import type { Disk, FileHandle } from '../../shared/disk.js'
 import { RunCache } from '../../shared/key-runs/run-cache.js'
-import { damagedSegment } from '../../shared/segmented-log/batch-finder.js'
+import { OffsetCheck } from '../../shared/segmented-log/offset-check.js'
 import { temporarySuffix } from '../../shared/segmented-log/replaced-files.js'
 import { isSwapping, stagedSuffix } from '../../shared/segmented-log/segment-swap.js'
 
@@ -59,15 +59,13 @@ export class Workspace {
     const file = this.disk.open(path, 'read')
     this.sources.push(file)
     const scan = this.scanner.over((into, position) => this.disk.read(file, into, position), 0, sizeBytes, 'crc')
+    const check = new OffsetCheck(this.disk, { path, baseOffset, endOffset, sizeBytes })
     let offset = baseOffset
-    while (scan.advance()) {
-      // No CRC covers the base offset.
-      if (scan.batch.baseOffset < offset || scan.batch.lastOffset >= endOffset)
-        throw damagedSegment(path, scan.position)
+    while (check.advance(scan)) {
       offset = scan.batch.lastOffset + 1
       yield scan.wholeBatch()
     }
-    if (scan.problem !== 'ok' || offset !== endOffset) throw damagedSegment(path, scan.position)
+    if (scan.problem !== 'ok' || check.hasRefused || offset !== endOffset) throw check.errorAt(scan.position)
   }
 
   /** Whether the batch stays even without records: it ends a segment, or holds a producer's last sequence. */

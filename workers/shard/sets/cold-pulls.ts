@@ -119,7 +119,8 @@ export class ColdPulls {
       const isInSegment = offset >= logStartOffset && offset < Math.min(highWatermark, log.endOffset) && !log.lacksStart
       const segment = isInSegment ? log.segmentFor(offset) : undefined
       if (segment === undefined) continue
-      const file = { path: segment.path, endPosition: segment.sizeBytes, rewrites: rewrites.of(partitionId) }
+      const { path, sizeBytes: endPosition, endOffset } = segment
+      const file = { path, endPosition, endOffset, rewrites: rewrites.of(partitionId) }
       if (ranges.push({ partitionId, offset, highWatermark, ...file }) === maxCount) break
     }
     return ranges

@@ -1,17 +1,23 @@
 /**
  * Finds whole record batches in a segment by their offsets: for shards, recovery and the read thread.
- * Runs on: shards, recovery, the read thread. Touches: the segment's file, reading.
+ * Runs on: shards, recovery, the read thread. Touches: the segment's files, reading.
  */
-import { BatchScanner, type ReadAt } from '#core/storage/log/batch-scanner.js'
-import { batchHeaderBytes, batchLastOffset, batchSizeBytes, checkBatchHeader } from '#core/storage/log/record-batch.js'
-import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { BatchScanner, type ReadAt, storedOffsetAt } from '#core/storage/log/batch-scanner.js'
+import {
+  batchBaseOffset,
+  batchHeaderBytes,
+  batchLastOffset,
+  batchSizeBytes,
+  checkBatchHeader,
+} from '#core/storage/log/record-batch.js'
+import type { Disk } from '../disk.js'
+import { OffsetCheck, type SegmentBounds, type WalkStart } from './offset-check.js'
 
 /** Where to look, and for what. */
 export interface WantedBatch {
-  /** The start of a batch at or before the wanted one: a position from the offset index, or 0. */
+  /** The start of a batch at or before the wanted one. */
   readonly fromPosition: number
-  /** How far the file is written. */
-  readonly endPosition: number
+  readonly start: WalkStart
   /** The wanted batch holds this offset, or is the next one if compaction removed that. */
   readonly offset: number
   /** The batch must be below this offset. */
@@ -26,16 +32,33 @@ export interface FoundBatch {
 
 /** An index entry is a few KiB away from the batch. */
 const scanner = new BatchScanner(8 * 1024)
+const offsetBytes = 8
 
 /** Throws SEGMENT_DAMAGED when the headers form no chain up to the wanted batch. */
-export function findBatch(path: string, read: ReadAt, wanted: WantedBatch): FoundBatch {
-  const scan = scanner.over(read, wanted.fromPosition, wanted.endPosition, 'headers')
-  while (scan.advance()) {
+export function findBatch(disk: Disk, segment: SegmentBounds, read: ReadAt, wanted: WantedBatch): FoundBatch {
+  const { fromPosition, start } = wanted
+  const scan = scanner.over(read, fromPosition, segment.sizeBytes, 'headers')
+  const check = new OffsetCheck(disk, segment, start)
+  while (check.advance(scan)) {
     const { baseOffset, lastOffset } = scan.batch
     if (lastOffset >= wanted.highWatermark) break
     if (lastOffset >= wanted.offset) return { baseOffset, position: scan.position, sizeBytes: scan.sizeBytes }
   }
-  throw damagedSegment(path, scan.position)
+  if (!check.hasRefused || start !== 'listed' || scan.position !== fromPosition || fromPosition === 0) {
+    throw check.errorAt(scan.position)
+  }
+  // The index entry may be what is damaged. The batch's neighbours decide.
+  return findBatch(disk, segment, read, { ...wanted, fromPosition: check.earlierPosition })
+}
+
+/** Bytes that were read from a segment, from a batch that `findBatch` has found. */
+export interface ReadBytes {
+  readonly view: DataView
+  /** Where they are in `view`, and in the file. */
+  readonly at: number
+  readonly position: number
+  readonly lengthBytes: number
+  readonly highWatermark: number
 }
 
 export interface WholeBatches {
@@ -44,24 +67,28 @@ export interface WholeBatches {
   readonly endOffset: number
 }
 
-/** Measures the whole, valid batches below the high watermark at the start of the `lengthBytes` bytes. */
-export function wholeBatches(view: DataView, start: number, lengthBytes: number, highWatermark: number): WholeBatches {
-  const end = start + lengthBytes
+/** Measures the whole, valid batches below the high watermark with which the bytes begin. */
+export function wholeBatches(disk: Disk, segment: SegmentBounds, read: ReadAt, bytes: ReadBytes): WholeBatches {
+  const { view, at: start, highWatermark } = bytes
+  const check = new OffsetCheck(disk, segment, 'checked')
+  const end = start + bytes.lengthBytes
   let at = start
   let endOffset = -1
   while (end - at >= batchHeaderBytes && checkBatchHeader(view, at, end - at) === 'ok') {
     const lastOffset = batchLastOffset(view, at)
     if (lastOffset >= highWatermark) break
+    const next = at + batchSizeBytes(view, at)
+    const position = bytes.position + at - start
+    const nextPosition = position + next - at
+    const nextOffset = end - next >= offsetBytes ? storedOffsetAt(view, next) : readOffset(segment, read, nextPosition)
+    // The first batch was checked when it was found. The next read reports a later one that is damaged.
+    if (!check.accepts(position, batchBaseOffset(view, at), lastOffset + 1, nextOffset) && at > start) break
     endOffset = lastOffset + 1
-    at += batchSizeBytes(view, at)
+    at = next
   }
   return { lengthBytes: at - start, endOffset }
 }
 
-/** The error for an unreadable header in the middle of a segment. */
-export function damagedSegment(path: string, position: number): StreamBusError {
-  return new StreamBusError(
-    'SEGMENT_DAMAGED',
-    `${path}: no record batch of at least ${batchHeaderBytes} sound bytes starts at byte ${position}`,
-  )
+function readOffset({ sizeBytes }: SegmentBounds, read: ReadAt, position: number): number | undefined {
+  return scanner.over(read, position, sizeBytes, 'headers').nextBaseOffset()
 }

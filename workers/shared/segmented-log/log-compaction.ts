@@ -15,7 +15,7 @@ import type { Segment } from './segment.js'
 import type { SegmentList } from './segment-list.js'
 import { hasStagedFiles, markerName, replaceFiles } from './segment-swap.js'
 
-const checkpointName = 'compaction-checkpoint'
+export const checkpointName = 'compaction-checkpoint'
 
 export class LogCompaction {
   checkpoint = neverCompacted

@@ -12,7 +12,7 @@ import type { AbortedTransaction } from '#core/storage/transactions/aborted.js'
 import { markerAt } from '#core/storage/transactions/marker.js'
 import { systemErrorCode } from '../disk.js'
 import { AbortedIndex } from './aborted-index.js'
-import { damagedSegment } from './batch-finder.js'
+import { OffsetCheck } from './offset-check.js'
 import { ProducerSnapshots } from './producer-snapshots.js'
 import { ReplacedFiles, readWhole, replaceNow } from './replaced-files.js'
 import type { Segment } from './segment.js'
@@ -103,14 +103,15 @@ export class LogProducers {
     const start = this.segments.indexesOf(segment).positionForOffset(fromOffset - segment.baseOffset)
     segment.withReader((read) => {
       const scan = sharedScanner().over(read, start, segment.sizeBytes, 'headers')
-      this.noteHeaders(scan, fromOffset, producers)
+      const check = new OffsetCheck(segment.disk, segment, 'checked')
+      this.noteHeaders(scan, fromOffset, producers, check)
       this.bytesSinceSnapshot += scan.soundEnd - start
-      if (scan.problem !== 'ok') throw damagedSegment(segment.path, scan.position)
+      check.requireEnd(scan)
     })
   }
 
-  private noteHeaders(scan: BatchScanner, fromOffset: number, producers: ProducerState): void {
-    while (scan.advance()) {
+  private noteHeaders(scan: BatchScanner, fromOffset: number, producers: ProducerState, check?: OffsetCheck): void {
+    while (check?.advance(scan) ?? scan.advance()) {
       if (scan.batch.baseOffset < fromOffset) continue
       this.noteIn(producers, scan.batch)
       if (producers.producerCount > 2 * this.most) producers.keepNewest(this.most)

@@ -93,7 +93,7 @@ export class LogWriter {
       for (let at = 0; at < view.length; ) {
         const batch = this.moveTo(this.runCursor, view, at)
         const size = batchSizeBytes(batch.view, batch.position)
-        active.note(batch.lastOffset, size, batch.maxTimestamp, this.config.indexIntervalBytes)
+        active.note(batch, this.config.indexIntervalBytes)
         if (this.producers.note(batch)) isNewEpoch = true
         at += size
       }

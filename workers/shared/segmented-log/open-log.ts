@@ -6,6 +6,7 @@
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { parseSegmentFileName, partitionMetadataFileName, segmentFileName } from '#core/storage/log/index-format.js'
 import { type DurablePoint, isSealedAt } from './durable-point.js'
+import { checkpointName } from './log-compaction.js'
 import type { LogProducers } from './log-producers.js'
 import { temporarySuffix } from './replaced-files.js'
 import { deletedSuffix } from './retention.js'
@@ -98,8 +99,7 @@ function proveNames(segments: SegmentList): void {
 }
 
 /** For a segment that wasn't sealed when the point was taken. */
-function trustedPartOf(segment: Segment, point: DurablePoint | undefined): TrustedPart {
-  if (point === undefined) return { sizeBytes: 0, endOffset: undefined }
+function trustedPartOf(segment: Segment, point: DurablePoint): TrustedPart {
   const { endOffset, position: sizeBytes } = point
   if (sizeBytes > 0 && segment.baseOffset < endOffset) return { sizeBytes, endOffset }
   return { sizeBytes: 0, endOffset: segment.baseOffset }
@@ -132,7 +132,7 @@ class Opening {
     const { segments } = this
     const segment = segments.all[index]!
     const next = segments.all[index + 1]
-    const trusted = trustedPartOf(segment, this.point)
+    const trusted = this.point === undefined ? this.untrusted(segment, next) : trustedPartOf(segment, this.point)
     const found = recoverSegment(segment, trusted, this.indexIntervalBytes)
     if (segment.sizeBytes > trusted.sizeBytes || next !== undefined) this.unproven.add(segment, trusted.sizeBytes)
     // The page cache may hold data that the medium doesn't, so what was accepted here is synced before it is relied on.
@@ -146,6 +146,13 @@ class Opening {
       reason: found.reason ?? (isWhole ? undefined : `is followed by a segment at ${next?.baseOffset}`),
     }
     if (index < segments.all.length - 1) this.finishSealed(segment)
+  }
+
+  /** Without a recovery point, gaps may be anywhere but in the last segment of a log that was never compacted. */
+  private untrusted({ baseOffset }: Segment, next: Segment | undefined): TrustedPart {
+    if (next !== undefined) return { sizeBytes: 0, endOffset: undefined, limitOffset: next.baseOffset }
+    const { disk, folder } = this.segments
+    return { sizeBytes: 0, endOffset: disk.exists(`${folder}/${checkpointName}`) ? undefined : baseOffset }
   }
 
   private trustSealed(segment: Segment, endOffset: number): void {

@@ -151,7 +151,10 @@ export class SegmentIndex {
     return (this.offsets.count + 1) * offsetEntryBytes > maxBytes || (this.times.count + 2) * timeEntryBytes > maxBytes
   }
 
+  /** Does nothing if the batch has an entry already. */
   addOffset(relativeOffset: number, position: number): void {
+    const { view, count } = this.offsets
+    if (count > 0 && positionAt(view, count - 1) >= position) return
     const at = this.offsets.reserve()
     this.offsets.view.setInt32(at, relativeOffset)
     this.offsets.view.setInt32(at + 4, position)

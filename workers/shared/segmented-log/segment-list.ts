@@ -64,11 +64,11 @@ export class SegmentList {
   findBatch(segment: Segment, offset: number): FoundBatch {
     const wanted = {
       fromPosition: this.indexesOf(segment).positionForOffset(offset - segment.baseOffset),
-      endPosition: segment.sizeBytes,
+      start: 'listed' as const,
       offset,
       highWatermark: Number.POSITIVE_INFINITY,
     }
-    return segment.withReader((read) => findBatch(segment.path, read, wanted))
+    return segment.withReader((read) => findBatch(this.disk, segment, read, wanted))
   }
 
   /** Keeps a few sealed segments' indexes in memory, the latest used last. */

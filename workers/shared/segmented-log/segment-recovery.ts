@@ -15,7 +15,7 @@
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { BatchScanner } from '#core/storage/log/batch-scanner.js'
-import { describeProblem, type RecordBatchView } from '#core/storage/log/record-batch.js'
+import { damagedOffset, OffsetCheck } from './offset-check.js'
 import type { Segment } from './segment.js'
 
 export interface SegmentRecovery {
@@ -36,6 +36,8 @@ export interface TrustedPart {
    * The offset at its end, or undefined if unknown. In that case compaction may have left gaps anywhere in the segment.
    */
   readonly endOffset: number | undefined
+  /** The next segment's base offset, which no batch may reach. */
+  readonly limitOffset?: number
 }
 
 let scanner: BatchScanner | undefined
@@ -54,7 +56,7 @@ export function recoverSegment(segment: Segment, trusted: TrustedPart, indexInte
   const { endOffset, sizeBytes: trustedBytes } = trusted
   const fileBytes = segment.fileBytes()
   if (fileBytes < trustedBytes) throw lostTail(segment, fileBytes, trustedBytes)
-  const walk = new SegmentWalk(segment, indexIntervalBytes)
+  const walk = new SegmentWalk(segment, indexIntervalBytes, trusted.limitOffset ?? Number.POSITIVE_INFINITY)
   walk.restart(trustedBytes)
   walk.trusted(trustedBytes)
   if (endOffset !== undefined && segment.endOffset !== endOffset) {
@@ -73,8 +75,10 @@ export function recoverSegment(segment: Segment, trusted: TrustedPart, indexInte
 class SegmentWalk {
   private readonly segment: Segment
   private readonly indexIntervalBytes: number
+  private readonly limitOffset: number
 
-  constructor(segment: Segment, indexIntervalBytes: number) {
+  constructor(segment: Segment, indexIntervalBytes: number, limitOffset: number) {
+    this.limitOffset = limitOffset
     this.segment = segment
     this.indexIntervalBytes = indexIntervalBytes
   }
@@ -119,21 +123,21 @@ class SegmentWalk {
 
   private walk(start: number, end: number, depth: 'headers' | 'crc', isDense: boolean): string | undefined {
     const { segment } = this
+    const bounds = { path: segment.path, baseOffset: segment.baseOffset }
     return segment.withReader((read) => {
       const scan = sharedScanner().over(read, start, end, depth)
+      const check = new OffsetCheck(segment.disk, { ...bounds, endOffset: 0, sizeBytes: end }, 'checked')
       while (scan.advance()) {
-        const { baseOffset } = scan.batch
+        const { baseOffset, lastOffset } = scan.batch
         if (baseOffset < segment.endOffset || (isDense && baseOffset > segment.endOffset)) {
           return `starts at offset ${baseOffset}, not ${segment.endOffset}`
         }
-        this.take(scan.batch)
+        const fits = isDense || check.accepts(scan.position, baseOffset, lastOffset + 1, scan.nextBaseOffset())
+        if (!fits || lastOffset >= this.limitOffset) return damagedOffset
+        segment.note(scan.batch, this.indexIntervalBytes)
       }
-      return scan.problem === 'ok' ? undefined : describeProblem(scan.problem)
+      return check.problemOf(scan)
     })
-  }
-
-  private take(batch: RecordBatchView): void {
-    this.segment.note(batch.lastOffset, batch.sizeBytes, batch.maxTimestamp, this.indexIntervalBytes)
   }
 }
 

@@ -12,7 +12,7 @@ import { assert } from '#core/base/errors/assert.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { ReadAt } from '#core/storage/log/batch-scanner.js'
 import { segmentFileName, timeEntryBytes } from '#core/storage/log/index-format.js'
-import { batchHeaderBytes, batchMaxTimestamp } from '#core/storage/log/record-batch.js'
+import { batchHeaderBytes, batchMaxTimestamp, type RecordBatchView } from '#core/storage/log/record-batch.js'
 import { readInt64 } from '#core/base/bytes/int64.js'
 import type { Disk, FileHandle } from '../disk.js'
 import { SegmentIndex } from './segment-index.js'
@@ -35,10 +35,12 @@ export class Segment {
   private firstBatchTimestamp: number | undefined
   /** 0 until it is read. */
   private createdMs: number
-  private readonly disk: Disk
+  readonly disk: Disk
   private index: SegmentIndex | undefined
   private file: FileHandle | undefined
   private bytesSinceIndexEntry = 0
+  /** The position of the last batch that was noted, or -1. */
+  private notedPosition = -1
 
   /**
    * `nowMs` is 0 unless the segment is being created. `suffix` is appended to its file names while compaction writes
@@ -170,8 +172,17 @@ export class Segment {
     this.disk.append(this.openFile(), views, this.sizeBytes)
   }
 
-  /** Adds the batch that is in the file at `sizeBytes` to the figures and the indexes. */
-  note(lastOffset: number, batchBytes: number, timestamp: number, indexIntervalBytes: number): void {
+  /**
+   * Adds the batch that is in the file at `sizeBytes` to the figures and the indexes. The batches on both sides of a gap
+   * always get an offset entry, because nothing else vouches for their offsets; see OffsetCheck.
+   */
+  note(batch: RecordBatchView, indexIntervalBytes: number): void {
+    const { lastOffset, sizeBytes: batchBytes, maxTimestamp: timestamp } = batch
+    if (batch.baseOffset > this.endOffset) {
+      if (this.notedPosition >= 0) this.indexes().addOffset(this.endOffset - 1 - this.baseOffset, this.notedPosition)
+      this.indexes().addOffset(lastOffset - this.baseOffset, this.sizeBytes)
+    }
+    this.notedPosition = this.sizeBytes
     if (this.sizeBytes === 0) this.firstBatchTimestamp = timestamp
     if (timestamp > this.maxTimestamp) {
       this.maxTimestamp = timestamp
@@ -211,6 +222,7 @@ export class Segment {
     this.maxTimestampOffset = this.baseOffset + Math.max(index.lastTimeRelativeOffset, 0)
     this.firstBatchTimestamp = undefined
     this.bytesSinceIndexEntry = 0
+    this.notedPosition = -1
     this.endOffset = this.baseOffset
     this.sizeBytes = entry < 0 ? 0 : index.offsetEntry(entry).position
   }

@@ -28,6 +28,7 @@ import { LogCompaction } from './log-compaction.js'
 import { LogProducers } from './log-producers.js'
 import { timeAtOffset } from './offset-time.js'
 import { LogWriter } from './log-writer.js'
+import type { SegmentBounds } from './offset-check.js'
 import { OpenFiles } from './open-files.js'
 import { nothingFound, openSegments } from './open-log.js'
 import { syncFile, writeWhole } from './replaced-files.js'
@@ -48,11 +49,7 @@ export type SegmentedLogConfig = Pick<
   Partial<Pick<TopicConfig, 'hasDelays'>>
 
 /** What a reader on another thread needs to find its way in a segment. */
-export interface SegmentRange {
-  readonly path: string
-  readonly baseOffset: number
-  readonly sizeBytes: number
-}
+export type SegmentRange = SegmentBounds
 
 export class SegmentedLog {
   readonly folder: string
@@ -359,8 +356,8 @@ export class SegmentedLog {
   /** The segment that holds `offset`, for a reader that finds the batch itself; undefined outside of the log. */
   segmentFor(offset: number): SegmentRange | undefined {
     if (offset < this.startOffset || offset >= this.endOffset) return undefined
-    const { path, baseOffset, sizeBytes } = this.segments.holding(offset)
-    return { path, baseOffset, sizeBytes }
+    const { path, baseOffset, endOffset, sizeBytes } = this.segments.holding(offset)
+    return { path, baseOffset, endOffset, sizeBytes }
   }
 
   /**

@@ -1,11 +1,9 @@
 /**
  * Reads whole batches of a segment one after another, and checks every byte of them.
- * Runs on: shards. Touches: the segment's file, reading.
+ * Runs on: shards. Touches: the segment's files, reading.
  */
-import type { ReadAt } from '#core/storage/log/batch-scanner.js'
 import type { RecordBatchView } from '#core/storage/log/record-batch.js'
-import { damagedSegment } from './batch-finder.js'
-import type { Segment } from './segment.js'
+import { OffsetCheck } from './offset-check.js'
 import type { SegmentList } from './segment-list.js'
 import { sharedScanner } from './segment-recovery.js'
 
@@ -18,23 +16,8 @@ export function readBatches(segments: SegmentList, offset: number, take: (batch:
   const { position } = segments.findBatch(segment, offset)
   segment.withReader((read) => {
     const scan = sharedScanner().over(read, position, segment.sizeBytes, 'crc')
-    for (let nextOffset = offset; scan.advance(); ) {
-      const { baseOffset, lastOffset } = scan.batch
-      // No CRC covers the base offset. A gap is real only if the batch still fits before the next one.
-      const isTooLate = baseOffset > nextOffset && lastOffset >= offsetAt(segment, read, scan.position + scan.sizeBytes)
-      const isTooEarly = baseOffset < nextOffset && scan.position > position
-      if (isTooLate || isTooEarly) throw damagedSegment(segment.path, scan.position)
-      nextOffset = lastOffset + 1
-      if (!take(scan.wholeBatch())) return
-    }
-    if (scan.problem !== 'ok') throw damagedSegment(segment.path, scan.position)
+    const check = new OffsetCheck(segments.disk, segment, 'checked')
+    while (check.advance(scan)) if (!take(scan.wholeBatch())) return
+    check.requireEnd(scan)
   })
-}
-
-/** The base offset of the batch at `position`, or the segment's end. */
-function offsetAt({ sizeBytes, endOffset }: Segment, read: ReadAt, position: number): number {
-  if (position >= sizeBytes) return endOffset
-  const bytes = Buffer.alloc(8)
-  read(bytes, position)
-  return Number(bytes.readBigInt64BE())
 }

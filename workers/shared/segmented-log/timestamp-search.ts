@@ -3,7 +3,7 @@
  * Runs on: shards, the read thread. Touches: the segment's files, reading.
  */
 import { findInBatch, largestTime, type TimestampOffset } from '#core/storage/log/time-in-batch.js'
-import { damagedSegment } from './batch-finder.js'
+import { OffsetCheck } from './offset-check.js'
 import type { Segment } from './segment.js'
 import { sharedScanner } from './segment-recovery.js'
 
@@ -13,12 +13,13 @@ export function findByTimestamp(segment: Segment, timestamp: number, startOffset
   const from = Math.max(index.relativeOffsetForTimestamp(timestamp), startOffset - segment.baseOffset)
   return segment.withReader((read) => {
     const scan = sharedScanner().over(read, index.positionForOffset(from), segment.sizeBytes, 'headers')
-    while (scan.advance()) {
+    const check = new OffsetCheck(segment.disk, segment, 'listed')
+    while (check.advance(scan)) {
       if (scan.batch.maxTimestamp < timestamp || scan.batch.lastOffset < startOffset) continue
       const found = findInBatch(scan.readBatch(), timestamp, startOffset)
       if (found !== undefined) return found
     }
-    if (scan.problem !== 'ok') throw damagedSegment(segment.path, scan.position)
+    check.requireEnd(scan)
     return undefined
   })
 }
@@ -34,11 +35,12 @@ function largestOfRest(segment: Segment, startOffset: number): TimestampOffset |
   return segment.withReader((read) => {
     const scan = sharedScanner().over(read, position, segment.sizeBytes, 'headers')
     let best: TimestampOffset | undefined
-    while (scan.advance()) {
+    const check = new OffsetCheck(segment.disk, segment, 'listed')
+    while (check.advance(scan)) {
       if (scan.batch.maxTimestamp <= (best?.timestamp ?? -1)) continue
       best = newerOf(best, findInBatch(scan.readBatch(), largestTime, startOffset))
     }
-    if (scan.problem !== 'ok') throw damagedSegment(segment.path, scan.position)
+    check.requireEnd(scan)
     return best
   })
 }

@@ -12,8 +12,9 @@ import {
   timeEntryBytes,
   timeRelativeOffsetAt,
 } from '#core/storage/log/index-format.js'
-import { describeProblem, type RecordBatchView } from '#core/storage/log/record-batch.js'
+import type { RecordBatchView } from '#core/storage/log/record-batch.js'
 import type { Disk } from '../disk.js'
+import { damagedOffset, OffsetCheck } from './offset-check.js'
 import { readWhole } from './replaced-files.js'
 
 export interface Damage {
@@ -44,7 +45,7 @@ export function verifySegment(disk: Disk, segment: SegmentToVerify, pause?: (byt
       pause?.(count)
       return count
     }
-    const damage = verifyLog(path, segment, read, checks)
+    const damage = verifyLog(disk, path, segment, read, checks)
     return damage === undefined ? checks.flatMap((check) => check.finish()) : [damage]
   } finally {
     disk.close(file)
@@ -52,12 +53,14 @@ export function verifySegment(disk: Disk, segment: SegmentToVerify, pause?: (byt
 }
 
 function verifyLog(
+  disk: Disk,
   path: string,
   segment: SegmentToVerify,
   read: ReadAt,
   checks: readonly IndexCheck[],
 ): Damage | undefined {
   const scan = new BatchScanner(256 * 1024).over(read, 0, segment.sizeBytes, 'crc')
+  const offsets = new OffsetCheck(disk, { ...segment, path, endOffset: 0 })
   let expected = segment.baseOffset
   while (scan.advance()) {
     const { batch, position } = scan
@@ -66,9 +69,13 @@ function verifyLog(
       return { path, position, what: `starts at offset ${batch.baseOffset}, not ${expected}` }
     }
     expected = batch.lastOffset + 1
+    if (!offsets.accepts(position, batch.baseOffset, expected, scan.nextBaseOffset())) {
+      return { path, position, what: damagedOffset }
+    }
     for (const check of checks) check.take(batch, position)
   }
-  if (scan.problem !== 'ok') return { path, position: scan.position, what: describeProblem(scan.problem) }
+  const what = offsets.problemOf(scan)
+  if (what !== undefined) return { path, position: scan.position, what }
   if (expected === segment.endOffset) return undefined
   return { path, position: scan.soundEnd, what: `ends at offset ${expected}, not ${segment.endOffset}` }
 }
