@@ -102,6 +102,11 @@ export class ModelCluster {
     this.apply({ type: 'assignPartitions', version: 1, assignments })
   }
 
+  unassign(name: string, partitions?: number[]): void {
+    const { topicId } = this.image.topicByName(name)!
+    this.apply({ type: 'unassignPartitions', version: 1, topicId, ...(partitions && { partitions }) })
+  }
+
   createAssigned(name: string, ...assignment: number[][]): void {
     const counts = { partitions: assignment.length, replicationFactor: assignment[0]!.length }
     this.apply({

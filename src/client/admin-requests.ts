@@ -16,6 +16,7 @@ import {
   readDeleteTopicResponse,
   readDescribeBrokerConfigResponse,
   readDescribeTopicResponse,
+  readManageClusterResponse,
   type TopicInfo,
   writeAlterBrokerConfigRequest,
   writeAddPartitionsRequest,
@@ -25,6 +26,7 @@ import {
   writeDeleteTopicRequest,
   writeDescribeBrokerConfigRequest,
   writeDescribeTopicRequest,
+  writeManageClusterRequest,
 } from '#core/wire/protocol/codecs.generated.js'
 import type { OptionNames } from './check-options.js'
 import type { Call, CallOptions, Connection } from './connection.js'
@@ -206,6 +208,20 @@ export class AdminRequests {
     const call = { api: Api.ClusterStatus, write: () => {}, read: readClusterStatusResponse, isRepeatable: true }
     const { json } = await this.connection.request(call, options)
     return JSON.parse(json) as Record<string, unknown>
+  }
+
+  async unassignPartitions(
+    topic: string,
+    options: CallOptions & { readonly partitions?: readonly number[] | undefined },
+  ): Promise<{ partitions: number[] }> {
+    this.connection.checkOptions('unassignPartitions()', options, listOffsetsNames)
+    const { partitions, signal } = options
+    // To the broker, an empty list means all partitions.
+    if (partitions?.length === 0) return { partitions: [] }
+    const request = { action: 'unassign', brokerId: -1, copies: 0, names: [topic, ...(partitions ?? []).map(String)] }
+    const write: Call<unknown>['write'] = (writer) => writeManageClusterRequest(writer, request)
+    const call = { api: Api.ManageCluster, write, read: readManageClusterResponse, isRepeatable: true }
+    return JSON.parse((await this.connection.request(call, { signal })).json)
   }
 
   async describeBrokerConfig(

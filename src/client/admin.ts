@@ -142,6 +142,17 @@ export class Admin {
     return await (await this.requests()).clusterStatus(options)
   }
 
+  /**
+   * Lets the cluster choose the brokers of a topic's assigned partitions again, or of those in `partitions`. Returns the
+   * partitions that had an assignment. The cluster moves them afterwards.
+   */
+  async unassignPartitions(
+    topic: string,
+    options: CallOptions & { readonly partitions?: readonly number[] | undefined } = {},
+  ): Promise<{ partitions: number[] }> {
+    return await (await this.requests()).unassignPartitions(topic, options)
+  }
+
   /** Returns the configuration of the broker and where each value comes from: all keys, or those in `keys`. */
   async describeBrokerConfig(
     keys: readonly string[] = [],
@@ -217,13 +228,11 @@ export class Admin {
   }
 
   private async requests(): Promise<AdminRequests> {
-    const { AdminRequests } = await loadPart(import('./admin-requests.js'))
-    return new AdminRequests(this.connection, this.topics)
+    return new (await loadPart(import('./admin-requests.js'))).AdminRequests(this.connection, this.topics)
   }
 
   private async groups(): Promise<GroupAdmin> {
-    const { GroupAdmin } = await loadProcessing()
-    return new GroupAdmin(this.connection, this.topics)
+    return new (await loadProcessing()).GroupAdmin(this.connection, this.topics)
   }
 
   /** @internal */

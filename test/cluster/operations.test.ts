@@ -119,6 +119,33 @@ describe('operating a cluster', () => {
     expect(committed.map((one) => one.committedOffset)).to.deep.equal(partitions.map(() => 1))
   })
 
+  it('removes assignments without losing a record or a copy', async () => {
+    const topic = () => cluster.broker(0).image().topicByName('clicks')!
+    const { control } = cluster.broker(0).member!
+    const assignments = topic().partitions.map(({ partitionId }) => ({ partitionId, brokerIds: [3, 2, 0] }))
+    const pinned = () => topic().partitions.filter(({ setId }) => control.state().cluster.sets[setId!]!.isPinned)
+    await whileWriting(['clicks'], async () => {
+      await cluster.broker(0).change({ type: 'assignPartitions', version: 1, assignments })
+      await until('all are assigned', () => pinned().length === 6)
+      expect(await cli('cluster unassign clicks 6', 1)).to.contain('Use 0 to 5')
+      expect(await client.admin().unassignPartitions('clicks', { partitions: [] })).to.deep.equal({ partitions: [] })
+      expect(await client.admin().unassignPartitions('clicks', { partitions: [4] })).to.deep.equal({ partitions: [4] })
+      expect(await cli('cluster unassign clicks')).to.contain('brokers of partitions 0, 1, 2, 3 and 5 of topic clicks')
+    })
+    expect(pinned()).to.deep.equal([])
+    expect(await copiesOf('clicks')).to.deep.equal([3])
+    expect(await cli('cluster unassign clicks')).to.contain('nothing to do')
+
+    await client.admin().createTopic({ name: 'grown', replicationFactor: 1 })
+    await cli('cluster replicate grown -r 2')
+    const grown = () => cluster.broker(0).image().topicByName('grown')!.partitions[0]!
+    const three = [{ partitionId: grown().partitionId, brokerIds: [3, 2, 0] }]
+    await cluster.broker(0).change({ type: 'assignPartitions', version: 1, assignments: three })
+    await until('it is assigned', () => grown().assigned)
+    expect(await cli('cluster unassign grown', 1)).to.contain('from 3 copies to 2')
+    await client.admin().deleteTopic('grown')
+  })
+
   it('refills empty disks, one after the other, without losing a record', async () => {
     await client.admin().createTopic({ name: 'pairs', partitions: 6, replicationFactor: 2 })
     await client.admin().createTopic({ name: 'single', partitions: 6, replicationFactor: 1 })

@@ -24,7 +24,7 @@ const settingsOfLevel1 = new Set([
   'segment.ms',
 ])
 
-const releaseOfLevel = { 2: '0.8', 3: '0.9', 4: '0.10', 5: '0.14', 6: '0.16', 7: '0.18', 8: '0.25' }
+const releaseOfLevel = { 2: '0.8', 3: '0.9', 4: '0.10', 5: '0.14', 6: '0.16', 7: '0.18', 8: '0.25', 9: '0.26' }
 
 export function hasTransactions({ cluster }: MetadataImage): boolean {
   return cluster === undefined || cluster.featureLevel >= 3
@@ -86,6 +86,7 @@ export function checkFeatureLevel(image: MetadataImage, command: MetadataCommand
   if (command.type === 'noteArchive' || command.type === 'markTopic') requireLevel(image, 5, 'the archive')
   if (command.type === 'changeRows') requireLevel(image, 6, 'storing users, ACLs, quotas or settings')
   if (command.type === 'useQueues') requireLevel(image, 8, 'a queue')
+  if (command.type === 'unassignPartitions') requireLevel(image, 9, 'removing an assignment')
   if (!('configs' in command)) return
   const queueSetting = queueSettingIn(command.configs)
   if (queueSetting !== undefined) requireLevel(image, 8, `topic configuration ${queueSetting}`)

@@ -170,6 +170,7 @@ const shapes: Readonly<Record<MetadataCommand['type'], Readonly<Record<string, F
   rebalance: {},
   wantCopies: { topicId: 'uuid', replicationFactor: 'count' },
   assignPartitions: { assignments: 'assignments' },
+  unassignPartitions: { topicId: 'uuid', partitions: 'counts?' },
   noteArchive: { parent: 'text?', point: 'object?', plan: 'object?' },
   markTopic: { topicId: 'uuid', marks: 'object?' },
   moveArchiveStarts: { topicId: 'uuid', starts: 'lists' },
@@ -317,6 +318,7 @@ export function checkCommand(command: MetadataCommand): void {
     case 'rebalance':
     case 'wantCopies':
     case 'assignPartitions':
+    case 'unassignPartitions':
     case 'noteArchive':
     case 'markTopic':
     case 'moveArchiveStarts':

@@ -130,6 +130,7 @@ export class MetadataState {
       case 'rebalance':
       case 'wantCopies':
       case 'assignPartitions':
+      case 'unassignPartitions':
         this.change(index, applyPlacement(this.image, command, index))
         return { placementVersion: index }
     }

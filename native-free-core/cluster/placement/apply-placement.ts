@@ -46,6 +46,12 @@ export function applyPlacement(
     }
     case 'assignPartitions':
       return new Draft(image, version).afterAssigning(command.assignments)
+    case 'unassignPartitions': {
+      const topic = image.topicById(command.topicId)
+      demand(topic !== undefined && !isLocalTopic(topic), `there is no topic with the id ${command.topicId}`)
+      const meant = command.partitions?.flatMap((number) => topic.partitions[number] ?? []) ?? topic.partitions
+      return new Draft(image, version).afterUnassigning(meant)
+    }
     case 'changePlacement':
       demand(command.placementVersion === image.cluster.placementVersion, 'the placement has changed; try again')
       return new Draft(image, version).after(command.steps)
@@ -96,6 +102,17 @@ class Draft {
   afterAssigning(assignments: readonly Assignment[]): PlacementChange {
     for (const { partitionId, brokerIds } of assignments) {
       this.changeRow(partitionId, (partition) => this.reassigned(partition, brokerIds))
+    }
+    return placementChange(this.cluster, this.rows.values(), this.version)
+  }
+
+  /** The planner then moves the partitions out of their pinned sets. */
+  afterUnassigning(partitions: readonly PartitionImage[]): PlacementChange {
+    for (const { partitionId } of partitions) {
+      this.changeRow(partitionId, (partition) => {
+        const { assigned: _earlier, ...row } = this.reassigned(partition, [])
+        return row
+      })
     }
     return placementChange(this.cluster, this.rows.values(), this.version)
   }

@@ -2,7 +2,7 @@
  * Counts the partitions that each broker is meant to lead, and chooses where the next one fits best.
  * Runs on: the metadata worker, main. Touches: its cache.
  */
-import type { MetadataImage, PartitionImage, TopicImage } from '../metadata/metadata-image.js'
+import type { MetadataImage, PartitionImage, PartitionPlace, TopicImage } from '../metadata/metadata-image.js'
 import type { ClusterImage, PartitionMove } from './cluster-image.js'
 import { isLocalTopic } from './replica-role.js'
 import { CountMap } from './count-map.js'
@@ -16,6 +16,11 @@ export function homeOf({ setId, leader }: PartitionImage): Home {
 
 export function factorOf(cluster: ClusterImage | undefined, home: Home): number {
   return 'setId' in home ? cluster!.sets[home.setId]!.replicationFactor : 1
+}
+
+/** The number of copies that a partition without an assignment should have. */
+export function wantedFactorOf(cluster: ClusterImage | undefined, { topic, partition }: PartitionPlace): number {
+  return topic.wantedFactor ?? factorOf(cluster, homeOf(partition))
 }
 
 interface HomeCount {

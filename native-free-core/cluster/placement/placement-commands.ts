@@ -50,6 +50,13 @@ export interface Assignment {
 export type PlacementCommand =
   | ChangePlacement
   | { readonly type: 'assignPartitions'; readonly version: 1; readonly assignments: readonly Assignment[] }
+  /** `partitions` are numbers within the topic. Without them, the command applies to all. */
+  | {
+      readonly type: 'unassignPartitions'
+      readonly version: 1
+      readonly topicId: Uuid
+      readonly partitions?: readonly number[]
+    }
   | { readonly type: 'drainBroker' | 'endDrain'; readonly version: 1; readonly brokerId: number }
   | { readonly type: 'rebalance'; readonly version: 1 }
   | { readonly type: 'wantCopies'; readonly version: 1; readonly topicId: Uuid; readonly replicationFactor: number }

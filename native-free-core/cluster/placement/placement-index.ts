@@ -3,7 +3,8 @@
  * Runs on: the metadata worker, main. Touches: its cache.
  */
 import type { MetadataImage, PartitionPlace, TopicImage } from '../metadata/metadata-image.js'
-import { factorOf, type Home, homeOf } from './partition-load.js'
+import type { ClusterImage } from './cluster-image.js'
+import { factorOf, type Home, homeOf, wantedFactorOf } from './partition-load.js'
 import { homesOf, placesOf } from './placement-change.js'
 
 const counted = new WeakMap<readonly TopicImage[], PlacementIndex>()
@@ -11,7 +12,10 @@ const counted = new WeakMap<readonly TopicImage[], PlacementIndex>()
 export class PlacementIndex {
   readonly moving: PartitionPlace[] = []
   readonly lost: PartitionPlace[] = []
-  /** Partitions whose topic wants a different number of copies, and whose move hasn't begun. */
+  /**
+   * Partitions whose move hasn't begun, though their topic wants a different number of copies, or they are in a pinned
+   * set without an assignment.
+   */
   readonly misfits: PartitionPlace[] = []
   /** Partitions that an operator has assigned to other brokers, and whose move hasn't begun. */
   readonly reassigned: PartitionPlace[] = []
@@ -25,17 +29,16 @@ export class PlacementIndex {
 
   private constructor(image: MetadataImage) {
     for (const place of placesOf(image)) {
-      const { topic, partition } = place
+      const { partition } = place
       if (partition.isLost === true) {
         this.lost.push(place)
         continue
       }
       const home = homeOf(partition)
       this.listAt(home).push(place)
-      const factor = factorOf(image.cluster, home)
       if (partition.move !== undefined) this.moving.push(place)
       else if (partition.wanted !== undefined) this.reassigned.push(place)
-      else if (partition.assigned === undefined && (topic.wantedFactor ?? factor) !== factor) this.misfits.push(place)
+      else if (partition.assigned === undefined && !fits(image.cluster, place, home)) this.misfits.push(place)
     }
   }
 
@@ -53,4 +56,9 @@ export class PlacementIndex {
   private listAt(home: Home): PartitionPlace[] {
     return 'setId' in home ? (this.bySet[home.setId] ??= []) : (this.byBroker[home.brokerId] ??= [])
   }
+}
+
+function fits(cluster: ClusterImage | undefined, place: PartitionPlace, home: Home): boolean {
+  if ('setId' in home && cluster!.sets[home.setId]!.isPinned === true) return false
+  return wantedFactorOf(cluster, place) === factorOf(cluster, home)
 }

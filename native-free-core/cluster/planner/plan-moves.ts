@@ -7,7 +7,7 @@ import type { MetadataImage, PartitionImage, PartitionPlace, TopicImage } from '
 import { PlacementIndex } from '../placement/placement-index.js'
 import type { ClusterState } from '../placement/cluster-state.js'
 import { type SetKind, withSetsOfKind } from '../placement/new-sets.js'
-import { factorOf, type Home, homeOf, PartitionLoad } from '../placement/partition-load.js'
+import { factorOf, type Home, homeOf, PartitionLoad, wantedFactorOf } from '../placement/partition-load.js'
 import { brokersAt, homesOf } from '../placement/placement-change.js'
 import type { Step } from '../placement/placement-commands.js'
 import { homesFor, type NewMove } from './balance.js'
@@ -81,13 +81,14 @@ export class MovePlan {
     return this.start([...assignedMoves(image)].filter(canBegin))
   }
 
-  /** Starts the moves required by a drain or by a change in the number of copies. */
+  /** Starts the moves required by a drain, a change in the number of copies, or the end of an assignment. */
   startWaiting(): Step[] {
     const { image, cluster } = this.state
     const waiting = waitingToMove(image).filter(({ partition }) => partition.wanted === undefined)
     const kinds = new Map<number, SetKind>()
-    for (const { topic, partition } of waiting) {
-      const kind = { slot: partition.partitionId % cluster.slotCount, replicationFactor: topic.wantedFactor ?? 1 }
+    for (const place of waiting) {
+      const slot = place.partition.partitionId % cluster.slotCount
+      const kind = { slot, replicationFactor: wantedFactorOf(cluster, place) }
       kinds.set(kind.replicationFactor * cluster.slotCount + kind.slot, kind)
     }
     const newSets = [...kinds.values()].flatMap((kind) => missingSets(this.state, kind))
@@ -123,7 +124,7 @@ export class MovePlan {
     const homesByKind: Home[][] = []
     for (const { topic, partition } of waiting) {
       const { partitionId } = partition
-      const factor = topic.wantedFactor ?? 1
+      const factor = wantedFactorOf(cluster, { topic, partition })
       const kind = factor * cluster.slotCount + (partitionId % cluster.slotCount)
       const homes = (homesByKind[kind] ??= homesFor(image, partitionId, factor).filter((home) => this.canTake(home)))
       if (homes.length === 0 || !this.canGive(homeOf(partition))) continue

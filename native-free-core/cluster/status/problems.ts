@@ -9,6 +9,7 @@ import type { BrokenLink, ClusterProblem } from './cluster-document.js'
 import { brokerOfCopy, type SetImage } from '../placement/cluster-image.js'
 import type { ClusterState } from '../placement/cluster-state.js'
 import type { Minority } from '../reports/leaders.js'
+import { wantedFactorOf } from '../placement/partition-load.js'
 import { brokersAt, holdsAnything } from '../placement/placement-change.js'
 import { MemberPlan } from '../planner/plan-members.js'
 import { waitingToMove } from '../planner/plan-moves.js'
@@ -233,8 +234,9 @@ function* copyProblems(state: ClusterState, replaceAfterMs: number): Problems {
   const open = state.image.brokers.filter(
     ({ brokerId, isDraining }) => isDraining !== true && state.isWorking(brokerId),
   )
-  const blocked = waitingToMove(state.image).filter(({ topic, partition: { wanted } }) =>
-    wanted ? wanted.some((id) => !state.isWorking(id)) : (topic.wantedFactor ?? 1) > open.length,
+  const blocked = waitingToMove(state.image).filter(
+    (place) =>
+      place.partition.wanted?.some((id) => !state.isWorking(id)) ?? wantedFactorOf(state.cluster, place) > open.length,
   )
   if (blocked.length > 0) {
     yield warning(
@@ -278,7 +280,7 @@ function* notes(state: ClusterState): Problems {
     )
     yield note(
       `A drain or a repair took ${partitionsText(displaced)} off the assigned ${left}.`,
-      "To choose the brokers again, use Kafka's tool kafka-reassign-partitions.",
+      "Choose the brokers again with Kafka's tool kafka-reassign-partitions, or run: streambus cluster unassign TOPIC",
     )
   }
   const releases = new Set(brokers.flatMap(({ brokerId }) => state.reportOf(brokerId)?.release ?? []))

@@ -2069,13 +2069,13 @@ export function readAlterBrokerConfigResponse(reader: ByteReader): AlterBrokerCo
 
 /** Changes who holds what in a cluster. The answer comes when the wish is stored; ClusterStatus shows the progress. */
 export interface ManageClusterRequest {
-  /** add, drain, remove, replace-disk, replicate, rebalance, preview-rebalance, recover or preview-recover. */
+  /** add, drain, remove, replace-disk, replicate, unassign, rebalance, preview-rebalance, recover or preview-recover. */
   readonly action: string
   /** For add, drain, remove and replace-disk. */
   readonly brokerId: number
   /** For replicate: the new replication factor. */
   readonly copies: number
-  /** For replicate: the topics, or none for all. For recover: keys from its preview. */
+  /** For replicate: the topics, or none for all. For unassign: a topic, then the numbers of its partitions, or none for all. For recover: keys from its preview. */
   readonly names: readonly string[]
 }
 

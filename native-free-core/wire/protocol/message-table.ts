@@ -689,11 +689,12 @@ export const messageRows: Readonly<Record<string, MessageRow>> = {
     about: 'Changes who holds what in a cluster. The answer comes when the wish is stored; ClusterStatus shows the '
       + 'progress.',
     fields: [
-      field('action', 'string', 'add, drain, remove, replace-disk, replicate, rebalance, preview-rebalance, recover or '
-        + 'preview-recover.'),
+      field('action', 'string', 'add, drain, remove, replace-disk, replicate, unassign, rebalance, preview-rebalance, '
+        + 'recover or preview-recover.'),
       field('brokerId', 'i32', 'For add, drain, remove and replace-disk.'),
       field('copies', 'i16', 'For replicate: the new replication factor.'),
-      field('names', 'string[]', 'For replicate: the topics, or none for all. For recover: keys from its preview.'),
+      field('names', 'string[]', 'For replicate: the topics, or none for all. For unassign: a topic, then the numbers '
+        + 'of its partitions, or none for all. For recover: keys from its preview.'),
     ],
     response: [field('json', 'string', 'A document: the preview, or what was changed.')],
     errors: ['INVALID_REQUEST', 'INVALID_REPLICATION_FACTOR', 'INVALID_CONFIG', 'UNKNOWN_TOPIC_OR_PARTITION',

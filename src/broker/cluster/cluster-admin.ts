@@ -7,13 +7,14 @@ import type { ClusterState } from '#core/cluster/placement/cluster-state.js'
 import { checkCopies } from '#core/cluster/placement/copy-rules.js'
 import { isLocalTopic } from '#core/cluster/placement/replica-role.js'
 import type { ClusterManagement } from '#core/cluster/status/management.js'
-import { factorOf } from '#core/cluster/placement/partition-load.js'
+import { factorOf, homeOf } from '#core/cluster/placement/partition-load.js'
 import { holdsAnything, homesOf } from '#core/cluster/placement/placement-change.js'
 import { previewRebalance } from '#core/cluster/planner/preview-rebalance.js'
 import { listed } from '#core/cluster/status/partition-counts.js'
+import { checkFeatureLevel } from '#core/cluster/metadata/feature-level.js'
 import { missingTopic } from '#core/cluster/metadata/internal-topics.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
-import type { TopicImage } from '#core/cluster/metadata/metadata-image.js'
+import type { PartitionImage, TopicImage } from '#core/cluster/metadata/metadata-image.js'
 import type { ManageClusterRequest } from '#core/wire/protocol/codecs.generated.js'
 import type { ControlOptions } from './control-options.js'
 import { SetRecovery } from './set-recovery.js'
@@ -22,6 +23,12 @@ const proposalsAtOnce = 32
 
 function refusal(message: string): StreamBusError {
   return new StreamBusError('INVALID_REQUEST', message)
+}
+
+function partitionOf({ name, partitions }: TopicImage, text: string): PartitionImage {
+  const partition = /^\d+$/.test(text) ? partitions[Number(text)] : undefined
+  if (partition !== undefined) return partition
+  throw refusal(`topic ${name} has no partition ${text.slice(0, 20)}. Use 0 to ${partitions.length - 1}`)
 }
 
 export class ClusterAdmin implements ClusterManagement {
@@ -49,6 +56,8 @@ export class ClusterAdmin implements ClusterManagement {
         return {}
       case 'replicate':
         return this.replicate(names, copies)
+      case 'unassign':
+        return this.unassign(names)
       case 'rebalance':
         return this.rebalance()
       case 'preview-rebalance':
@@ -135,6 +144,28 @@ export class ClusterAdmin implements ClusterManagement {
       )
     }
     return { topics: topics.map(({ name }) => name) }
+  }
+
+  /** `numbers` are those of partitions. Without any, all partitions of the topic are meant. */
+  private async unassign([name = '', ...numbers]: readonly string[]): Promise<object> {
+    const { cluster } = this.options.image()
+    const topic = this.topicNamed(name)
+    const meant = numbers.length > 0 ? [...new Set(numbers)].map((text) => partitionOf(topic, text)) : topic.partitions
+    const assigned = meant.filter((partition) => (partition.assigned ?? partition.wanted) !== undefined)
+    const copies = Math.max(0, ...assigned.map((partition) => factorOf(cluster, homeOf(partition))))
+    if (copies > (topic.wantedFactor ?? copies)) {
+      throw refusal(
+        `without their assignment, partitions of topic ${name} would go from ${copies} copies to ${topic.wantedFactor}. ` +
+          `Choose the topic's number first: streambus cluster replicate ${name} -r ${copies}`,
+      )
+    }
+    const partitions = assigned.map(({ partition }) => partition)
+    if (partitions.length > 0) {
+      const command = { type: 'unassignPartitions', version: 1, topicId: topic.topicId, partitions } as const
+      checkFeatureLevel(this.options.image(), command)
+      await this.options.propose(command)
+    }
+    return { partitions }
   }
 
   private topicNamed(name: string): TopicImage {

@@ -1,5 +1,5 @@
 /**
- * `cluster add | drain | remove | replace-disk | rebalance | replicate`.
+ * `cluster add | drain | remove | replace-disk | rebalance | replicate | unassign`.
  * Runs on: main. Touches: the client, stdout.
  */
 import type { ClusterDocument } from '#core/cluster/status/cluster-document.js'
@@ -59,6 +59,7 @@ async function rebalanceGoal(client: Client, { wait }: WaitOptions): Promise<Mov
 }
 
 const isBalanced = ({ isRebalancing }: ClusterDocument) => isRebalancing !== true
+const hasNoMoves = ({ moves, waitingMoves }: ClusterDocument) => moves.length === 0 && waitingMoves === 0
 
 export function addBroker(invocation: Invocation, brokerId: number, options: WaitOptions): Promise<void> {
   const isUp = (cluster: ClusterDocument) => (brokerIn(cluster, brokerId)?.state ?? 'down') !== 'down'
@@ -177,8 +178,31 @@ export async function replicate(
     await follow(invocation, client, options, {
       doing: `giving ${countOf(topics.length, 'topic')} ${copies}`,
       facts,
-      isDone: ({ moves, waitingMoves }) => moves.length === 0 && waitingMoves === 0,
+      isDone: hasNoMoves,
       done: () => `${listed('topic', topics)} now ${topics.length === 1 ? 'has' : 'have'} ${copies}`,
+    })
+  })
+}
+
+export function unassign(
+  invocation: Invocation,
+  topic: string,
+  numbers: readonly number[],
+  options: WaitOptions,
+): Promise<void> {
+  return withBroker(invocation, async (client) => {
+    await requireTopic(invocation, client, topic)
+    const names = [topic, ...numbers.map(String)]
+    const { partitions } = await manage<{ partitions: number[] }>(client, 'unassign', { names })
+    const facts = { topic, partitions }
+    if (partitions.length === 0)
+      return printOutcome(invocation, 'nothing to do: none of these partitions is assigned', { ...facts, done: true })
+    const which = `${listed('partition', partitions)} of topic ${topic}`
+    await follow(invocation, client, options, {
+      doing: `removing the assignment of ${which}`,
+      facts,
+      isDone: hasNoMoves,
+      done: () => `the cluster now chooses the brokers of ${which}`,
     })
   })
 }

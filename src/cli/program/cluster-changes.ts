@@ -1,5 +1,5 @@
 /**
- * `cluster add | drain | remove | replace-disk | rebalance | replicate | recover-set`.
+ * `cluster add | drain | remove | replace-disk | rebalance | replicate | unassign | recover-set`.
  * Runs on: main. Touches: nothing until one is run.
  */
 import type { Command } from 'commander'
@@ -10,11 +10,13 @@ import { needlessYes } from './yes-option.js'
 
 const noWait = ['--no-wait', 'return at once; the cluster continues by itself'] as const
 const broker = ['<ID>', "the broker's brokerId", asId] as const
+const collect = (text: string, before: readonly number[] = []) => [...before, asId(text)]
 const changes = () => import('../commands/cluster-changes.js')
 
 export function addClusterChanges(cluster: Command, environment: CliEnvironment): void {
   addBrokerChanges(cluster, environment)
   addMoves(cluster, environment)
+  addUnassign(cluster, environment)
   addReplaceDisk(cluster, environment)
   addRecoverSet(cluster, environment)
 }
@@ -75,6 +77,19 @@ function addMoves(cluster: Command, environment: CliEnvironment): void {
   ])
 }
 
+function addUnassign(cluster: Command, environment: CliEnvironment): void {
+  const unassign = cluster
+    .command('unassign')
+    .argument('<TOPIC>')
+    .argument('[PARTITION...]', 'only these partitions; default: all', collect)
+    .description("let the cluster choose a topic's brokers again")
+    .option(...noWait)
+    .action(async (topic, numbers, options, command) =>
+      (await changes()).unassign(invocationOf(command, environment), topic, numbers ?? [], options),
+    )
+  examples(unassign, environment, [['cluster unassign orders'], ['cluster unassign orders 0 3']])
+}
+
 function addReplaceDisk(cluster: Command, environment: CliEnvironment): void {
   const replace = cluster
     .command('replace-disk')
@@ -88,7 +103,6 @@ function addReplaceDisk(cluster: Command, environment: CliEnvironment): void {
 }
 
 function addRecoverSet(cluster: Command, environment: CliEnvironment): void {
-  const collect = (text: string, before: readonly number[] = []) => [...before, asId(text)]
   const recover = cluster
     .command('recover-set')
     .argument('[SET...]', 'only these sets; default: all that has lost its majority', collect)

@@ -86,6 +86,46 @@ describe('assigned partitions', () => {
     expect(listsOf(model).map(({ length }) => length)).to.deep.equal([3, 3])
   })
 
+  it('return to the balancer with their number of copies when they are unassigned', () => {
+    const model = clusterOf(4)
+    model.createAssigned('t', [3, 1, 0], [3, 1, 0], [3, 1, 0])
+    model.createAssigned('single', [3], [3], [3], [3])
+    model.unassign('t', [0, 1])
+    model.unassign('single')
+    model.settle()
+    expect(partitionsOf(model).map(({ setId }) => model.sets[setId!]!.isPinned === true)).to.deep.equal([
+      false,
+      false,
+      true,
+    ])
+    expect(listsOf(model).map(({ length }) => length)).to.deep.equal([3, 3, 3])
+    model.apply({ type: 'rebalance', version: 1 })
+    model.settle()
+    expect(partitionsOf(model, 'single').map(({ leader }) => leader)).to.have.members([0, 1, 2, 3])
+    expect(listsOf(model)[2]).to.equal('310')
+  })
+
+  it('stop a reassignment when they are unassigned', () => {
+    const model = clusterOf(4)
+    model.createAssigned('t', [0])
+    model.isCopying = false
+    model.assign('t', [3, 1])
+    model.run(6)
+    expect(partitionsOf(model)[0]!.move?.phase).to.equal('copying')
+    model.unassign('t')
+    model.isCopying = true
+    model.settle()
+    expect(partitionsOf(model)[0]).to.include({ leader: 0 }).and.to.not.have.any.keys('assigned', 'wanted', 'move')
+  })
+
+  it('are unassigned by a stored command, which older brokers never get', () => {
+    const [image, command, after] = readFileSync('test/vectors/unassign-v1.jsonl', 'utf8').trim().split('\n')
+    const state = new MetadataState(MetadataImage.parse(Buffer.from(image!)))
+    expect(() => checkFeatureLevel(state.image, JSON.parse(command!))).to.throw('release 0.26')
+    expect(state.apply(Buffer.from(command!), state.image.version + 1).ok).to.equal(true)
+    expect(Buffer.from(state.image.encode()).toString()).to.equal(after)
+  })
+
   it("are refused for settings that their copies can't honour, and while brokers are older", () => {
     const model = clusterOf(3)
     model.create('t', 1, 1)

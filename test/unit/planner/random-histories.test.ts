@@ -48,6 +48,7 @@ function play(random: Random): void {
     model.run(random.pick([0, 1, 2, 4, 12]))
   }
   model.down.clear()
+  model.unassign(model.image.topics.at(-1)!.name)
   model.settle()
   model.change(...planRecoveries(model.state).flatMap(({ steps }) => steps))
   model.settle()
@@ -65,6 +66,7 @@ function play(random: Random): void {
     if (isDraining) expect(holdsAnything(image, brokerId)).to.equal(false)
   for (const { topic, partition } of placesOf(image)) {
     expect(partition.wanted).to.equal(undefined)
+    if (model.sets[partition.setId ?? -1]?.isPinned) expect(partition.assigned).to.not.equal(undefined)
     expect(partition.assigned?.length ?? topic.wantedFactor).to.be.oneOf([
       undefined,
       factorOf(image.cluster, homeOf(partition)),
