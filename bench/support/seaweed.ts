@@ -33,9 +33,9 @@ export class Seaweed {
   private readonly sockets: readonly string[]
   private output = ''
 
-  /** Resolves when the bucket takes writes. */
-  static async start(): Promise<Seaweed> {
-    const seaweed = new Seaweed(await findWeed(), await freePorts(2 * services.length))
+  /** Resolves when the bucket takes writes. Only a caller in a network namespace of its own may give an address. */
+  static async start(listenAt = '127.0.0.1'): Promise<Seaweed> {
+    const seaweed = new Seaweed(await findWeed(), await freePorts(2 * services.length), listenAt)
     try {
       await seaweed.untilAccepted('PUT', `/${bucket}`)
       // The first write creates a volume. The master then warms up, and holds the second one for 13 s.
@@ -48,7 +48,7 @@ export class Seaweed {
     return seaweed
   }
 
-  private constructor(weed: string, firstPort: number) {
+  private constructor(weed: string, firstPort: number, listenAt: string) {
     const { folder } = this
     this.port = firstPort + 2 * services.indexOf('s3')
     this.sockets = services.map((name, index) => `/tmp/seaweedfs-${name}-grpc-${firstPort + 2 * index + 1}.sock`)
@@ -61,7 +61,7 @@ export class Seaweed {
       `-dir=${folder}`,
       '-ip=127.0.0.1',
       '-ip.bind=127.0.0.1',
-      '-s3.ip.bind=127.0.0.1',
+      `-s3.ip.bind=${listenAt}`,
       '-filer',
       '-s3',
       '-s3.config=s3.json',
@@ -132,7 +132,7 @@ function onPath(program: string): string | undefined {
     .find((path) => existsSync(path))
 }
 
-async function findWeed(): Promise<string> {
+export async function findWeed(): Promise<string> {
   const cache = join(tmpdir(), `streambus-seaweedfs-${version}-${userInfo().uid}`)
   const cached = join(cache, 'bin', 'weed')
   const found = onPath('weed') ?? (existsSync(cached) ? cached : undefined)

@@ -53,7 +53,7 @@ export function judgeFlat(samples: readonly Sample[], isTight: boolean): string 
   return lines.join('\n')
 }
 
-function median(values: readonly number[]): number {
+export function median(values: readonly number[]): number {
   const sorted = [...values].sort((a, b) => a - b)
   return sorted[sorted.length >> 1]!
 }

@@ -1,25 +1,58 @@
 /**
- * `npm run soak`: a mixed load for long; an hour by hand. Memory, files, threads and the P99 of a well-formed client
- * stay flat, and nothing is lost.
+ * `npm run soak`: a mixed load for long, in which nothing may be lost or grow. It runs one broker without faults, or
+ * with `--cluster` three brokers with every feature on, through a bad year.
  * Runs on: a process of its own. Needs Linux.
  */
-import { checkOptions, endWith, numberOption } from '../support/options.js'
+import { mkdirSync } from 'node:fs'
+import { resolve } from 'node:path'
 import { seedOfRun } from '../../bench/support/random.js'
+import { checkOptions, chosenOption, endWith, hasFlag, numberOption } from '../support/options.js'
+import { faultList } from './soak/faults.js'
+import type { Plan } from './soak/main.js'
+import { installPrograms, obstacleToSoak } from './soak/programs.js'
 import { runSoak } from './soak-run.js'
 
-checkOptions(`npm run soak -- [options]: a mixed load for long, in which nothing may grow
-  --minutes N   how long (10)
-  --seed N      of the run (by chance)`)
+const kinds = faultList.map(([name]) => name).filter((name) => name !== 'upgrade')
+/** For the founding, the last fault, reading everything twice, and the restore. */
+const extraMs = 30 * 60_000
+
+checkOptions(`npm run soak -- [options]: a mixed load for long, in which nothing may be lost or grow
+  --minutes N    how long (10)
+  --seed N       of the run (by chance)
+  --cluster      three brokers in network namespaces with every feature on, under a bad year's faults; it needs root
+  --only FAULT   with --cluster: after the upgrade, only one of ${kinds.join(', ')}
+  --plant FAULT  with --cluster: lost-record or leak, which the run must catch`)
+
+async function soakCluster(minutes: number, seed: number, command: string): Promise<void> {
+  const plant = hasFlag('--plant') ? chosenOption('--plant', ['lost-record', 'leak'] as const)[0] : undefined
+  const chosen = chosenOption('--only', kinds)
+  const reason = obstacleToSoak()
+  if (reason !== undefined) throw new Error(`this machine can't run it, because ${reason}`)
+  console.log('  installing the clients and the old release')
+  const programs = await installPrograms()
+  mkdirSync('build/soak', { recursive: true })
+  const page = resolve(`build/soak/seed-${seed}.html`)
+  const plan: Plan = { command, minutes, seed, kinds: chosen, plant, page, programs }
+  // Loading it takes over the signals of this process.
+  const { runInNetwork } = await import('../hosts/in-network.js')
+  const script = new URL('./soak/main.js', import.meta.url)
+  if (!(await runInNetwork(script, plan, minutes * 60_000 + extraMs))) throw new Error('failed')
+}
 
 await endWith(async () => {
   const minutes = numberOption('--minutes', 10)
   const seed = numberOption('--seed', seedOfRun())
+  const misplaced = ['--only', '--plant'].find(hasFlag)
+  if (misplaced !== undefined && !hasFlag('--cluster')) throw new Error(`${misplaced} needs --cluster; add that`)
+  const command = ['npm run soak --', ...process.argv.slice(2), ...(hasFlag('--seed') ? [] : ['--seed', seed])].join(
+    ' ',
+  )
   console.log(`soak: seed ${seed}, ${minutes} minutes`)
   try {
-    console.log(await runSoak({ minutes, seed, say: (line) => console.log(`  ${line}`) }))
+    if (hasFlag('--cluster')) await soakCluster(minutes, seed, command)
+    else console.log(await runSoak({ minutes, seed, say: (line) => console.log(`  ${line}`) }))
     console.log('soak: passed')
   } catch (error) {
-    const again = `npm run soak -- --minutes ${minutes} --seed ${seed}`
-    throw new Error(`soak: ${String(error)}\n  again: ${again} (instants differ)`, { cause: error })
+    throw new Error(`soak: ${(error as Error).message}\n  again: ${command} (instants differ)`, { cause: error })
   }
 })

@@ -6,7 +6,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import type { LinkFault } from '#core/cluster/reports/peers.js'
 import { firstProblemIn } from '#src/tools/chaos/cluster-health.js'
 import type { HostedCluster } from './hosted-cluster.js'
-import type { Cut, Host } from './network.js'
+import { between } from './network.js'
 import { waitFor } from './wait-for.js'
 
 export interface Scene {
@@ -31,13 +31,6 @@ export interface Fault {
 }
 
 const eightDaysMs = 8 * 86_400_000
-
-function between(some: readonly Host[], others: readonly Host[], match = ''): Cut[] {
-  return [
-    { from: some, to: others, match },
-    { from: others, to: some, match },
-  ]
-}
 
 async function notReady({ cluster }: Scene, brokerIds: readonly number[]): Promise<string | undefined> {
   for (const brokerId of brokerIds) {

@@ -17,47 +17,73 @@ import { BrokerConnection } from '#src/tools/chaos/broker-connection.js'
 import { firstProblemIn } from '#src/tools/chaos/cluster-health.js'
 import { createToken } from '#src/broker/gateway/token-hashing.js'
 import { Authority } from '../support/certificates.js'
-import { brokerIds, type Network, nameOf } from './network.js'
+import { brokerIds, type Network, nameOf, spareHost } from './network.js'
 import { waitFor } from './wait-for.js'
 
-const program = fileURLToPath(new URL('../../../bin/streambus.js', import.meta.url))
+export const program = fileURLToPath(new URL('../../../bin/streambus.js', import.meta.url))
 const shiftedClock = new URL('../support/shifted-clock.js', import.meta.url).href
-const port = 9400
+export const port = 9400
 export const kafkaPort = 9092
 const answerMs = 5000
 /** Three cold starts at once can take long on a busy machine, and no client waits for them. */
 const foundingMs = 90_000
+/** Certificates must be valid for a broker whose clock is ahead, too. */
+const validUntil = new Date(Date.now() + 365 * 86_400_000)
 
 export const serverOf = (brokerId: number): string => `wss://${nameOf(brokerId)}:${port}`
+
+/** How a run's brokers differ from the usual ones. It is asked at each start. */
+export type Variant = (brokerId: number) => {
+  readonly config?: Partial<BrokerConfig>
+  readonly env?: Readonly<Record<string, string>>
+  /** The arguments of Node.js, up to the program. */
+  readonly launch?: readonly string[]
+}
 
 export class HostedCluster {
   readonly network: Network
   readonly access: { readonly token: string; readonly tls: { readonly ca: string } }
   readonly caFile: string
   private readonly folder: string
+  private readonly authority: Authority
+  private readonly variant: Variant
   private readonly secret = randomBytes(32).toString('hex')
   private readonly processes = new Map<number, ChildProcess>()
 
-  private constructor(network: Network, folder: string, access: HostedCluster['access']) {
+  private constructor(network: Network, folder: string, authority: Authority, variant: Variant) {
+    const { token, tokenHash } = createToken()
     this.network = network
     this.folder = folder
-    this.access = access
+    this.authority = authority
+    this.variant = variant
+    this.access = { token, tls: { ca: authority.cert } }
     this.caFile = join(folder, 'ca.pem')
+    this.write('ca.pem', authority.cert)
+    this.write('tokens.yaml', `- name: test\n  roles: [admin]\n  tokenHash: sha256:${tokenHash}\n`)
   }
 
-  static async found(network: Network, folder: string): Promise<HostedCluster> {
-    // They must be valid for a broker whose clock is ahead, too.
-    const validUntil = new Date(Date.now() + 365 * 86_400_000)
-    const authority = await Authority.make(undefined, validUntil)
-    const { cert, key } = await authority.issue({ names: brokerIds.map(nameOf), validUntil })
-    const { token, tokenHash } = createToken()
-    const tokens = `- name: test\n  roles: [admin]\n  tokenHash: sha256:${tokenHash}\n`
-    const files = { 'ca.pem': authority.cert, 'tls.crt': cert, 'tls.key': key, 'tokens.yaml': tokens }
-    for (const [name, text] of Object.entries(files)) writeFileSync(join(folder, name), text, { mode: 0o600 })
-    const cluster = new HostedCluster(network, folder, { token, tls: { ca: authority.cert } })
-    for (const brokerId of brokerIds) cluster.start(brokerId)
-    await cluster.untilHealthy(foundingMs)
+  static async found(network: Network, folder: string, variant: Variant = () => ({})): Promise<HostedCluster> {
+    const cluster = new HostedCluster(network, folder, await Authority.make(undefined, validUntil), variant)
+    await cluster.renewCertificate()
+    await cluster.startAll()
     return cluster
+  }
+
+  async startAll(): Promise<void> {
+    for (const brokerId of brokerIds) this.start(brokerId)
+    await this.untilHealthy(foundingMs)
+  }
+
+  private write(name: string, text: string): void {
+    writeFileSync(join(this.folder, name), text, { mode: 0o600 })
+  }
+
+  /** Replaces the files of all brokers, and returns the new certificate. */
+  async renewCertificate(): Promise<string> {
+    const { cert, key } = await this.authority.issue({ names: [...brokerIds, spareHost].map(nameOf), validUntil })
+    this.write('tls.crt', cert)
+    this.write('tls.key', key)
+    return cert
   }
 
   private configOf(brokerId: number): Partial<BrokerConfig> {
@@ -86,12 +112,13 @@ export class HostedCluster {
       join(this.folder, `broker-${brokerId}.yaml`),
       join(this.folder, `clock-${brokerId}`),
     ]
-    writeFileSync(configFile, JSON.stringify(this.configOf(brokerId)), { mode: 0o600 })
+    const { config, env: more, launch = [program] } = this.variant(brokerId)
+    writeFileSync(configFile, JSON.stringify({ ...this.configOf(brokerId), ...config }), { mode: 0o600 })
     writeFileSync(clockFile, String(clockAheadMs))
     const node = [process.execPath, ...(clockAheadMs === 0 ? [] : ['--import', shiftedClock])]
-    const [command, ...args] = [...this.network.on(brokerId), ...node, program, 'broker', '--config', configFile]
+    const [command, ...args] = [...this.network.on(brokerId), ...node, ...launch, 'broker', '--config', configFile]
     const log = openSync(join(this.folder, `broker-${brokerId}.log`), 'a')
-    const env = { ...withoutOwnVariables(process.env), STREAMBUS_TEST_CLOCK: clockFile }
+    const env = { ...withoutOwnVariables(process.env), STREAMBUS_TEST_CLOCK: clockFile, ...more }
     this.processes.set(brokerId, spawn(command, args, { stdio: ['ignore', log, log], env }))
     closeSync(log)
   }
@@ -100,10 +127,18 @@ export class HostedCluster {
     this.processes.get(brokerId)!.kill(signal)
   }
 
-  async kill(brokerId: number): Promise<void> {
+  /** Returns the exit code, which is null after SIGKILL. */
+  async kill(brokerId: number, signal: 'SIGKILL' | 'SIGTERM' = 'SIGKILL'): Promise<number | null> {
     const child = this.processes.get(brokerId)!
-    if (!child.kill('SIGKILL')) throw new Error(`broker ${brokerId} has ended by itself`)
+    if (!child.kill(signal)) throw new Error(`broker ${brokerId} has ended by itself`)
     await once(child, 'exit')
+    return child.exitCode
+  }
+
+  /** Undefined while the broker isn't running. */
+  pidOf(brokerId: number): number | undefined {
+    const child = this.processes.get(brokerId)
+    return child?.exitCode === null && child.signalCode === null ? child.pid : undefined
   }
 
   /** The status code of /health/ready. */
@@ -139,13 +174,16 @@ export class HostedCluster {
 
   async untilHealthy(patienceMs?: number): Promise<void> {
     for (const brokerId of brokerIds) {
+      const hasEnded = () => this.pidOf(brokerId) === undefined
       const obstacle = async () => {
+        if (hasEnded()) return undefined
         const readiness = await this.readinessOf(brokerId)
         if (readiness !== 200) return `/health/ready: ${readiness}`
         const status = await this.statusAt(brokerId)
         return (status.brokenLinks ?? []).length > 0 ? 'a link is broken' : firstProblemIn(status)
       }
       await waitFor(`broker ${brokerId} is ready, and reports a healthy cluster`, obstacle, patienceMs)
+      if (hasEnded()) throw new Error(`broker ${brokerId} has ended by itself; see its log`)
     }
   }
 }

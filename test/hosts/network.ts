@@ -1,6 +1,6 @@
 /**
- * Hosts in network namespaces: three for brokers and one for clients, on a switch of their own. Nothing leads from
- * there to the machine's network.
+ * Hosts in network namespaces: three for brokers, a spare, and one for clients, on a switch of their own. Nothing leads
+ * from there to the machine's network.
  * Runs on: both processes of the test of hosts. Touches: the namespaces of its run, and their folders in /etc/netns.
  */
 import { execFileSync, spawnSync } from 'node:child_process'
@@ -15,10 +15,18 @@ export interface Cut {
 }
 
 export const brokerIds: readonly number[] = [0, 1, 2]
-const hosts: readonly Host[] = [...brokerIds, 'clients']
+export const spareHost = 3
+const hosts: readonly Host[] = [...brokerIds, 'clients', spareHost]
 const prefix = 'streambus-hosts'
 
 export const nameOf = (host: Host): string => `host-${host}.test`
+
+export function between(some: readonly Host[], others: readonly Host[], match = ''): Cut[] {
+  return [
+    { from: some, to: others, match },
+    { from: others, to: some, match },
+  ]
+}
 
 function run([program, ...args]: readonly string[], input = ''): string {
   return execFileSync(program!, args, { input, encoding: 'utf8', stdio: 'pipe' })
@@ -120,7 +128,7 @@ export class Network {
 
   /** Kills all that runs on its hosts. It copes with a network that is only partly there. */
   delete(): void {
-    for (const host of ['clients', ...brokerIds, 'switch'] as const) {
+    for (const host of ['clients', ...brokerIds, spareHost, 'switch'] as const) {
       const namespace = this.namespaceOf(host)
       const pids = spawnSync('ip', ['netns', 'pids', namespace], { encoding: 'utf8' }).stdout.match(/\d+/g) ?? []
       for (const pid of pids) {

@@ -1,24 +1,17 @@
 /**
  * `npm run test:hosts`: a cluster and its clients on separate hosts, under the faults of real networks.
  * Runs on: a process of its own. Touches: network namespaces, and a temporary folder that stays after a failure.
- *
- * It only creates each network and deletes it again, so that nothing that hangs in there can keep it from cleaning up.
  */
-import { spawn } from 'node:child_process'
-import { once } from 'node:events'
-import { mkdtempSync, rmSync } from 'node:fs'
-import { constants, tmpdir } from 'node:os'
-import { join } from 'node:path'
-import { fileURLToPath } from 'node:url'
 import { checkOptions, chosenOption, hasFlag, numberOption } from '../support/options.js'
 import { type FaultName, faults } from './faults.js'
-import { deleteAbandonedNetworks, Network, obstacle } from './network.js'
+import { runInNetwork } from './in-network.js'
+import { obstacle } from './network.js'
 import type { Plan } from './scenarios-main.js'
 
 // Object.keys forgets the type of the keys.
 const allFaults = Object.keys(faults) as FaultName[]
 const shortFaults: readonly FaultName[] = ['cut-from-clients', 'cut-from-peers', 'broken-link']
-const scenarios = fileURLToPath(new URL('./scenarios-main.js', import.meta.url))
+const scenarios = new URL('./scenarios-main.js', import.meta.url)
 /** For each fault, beyond the time that it is held. */
 const hangsAfterMs = 180_000
 
@@ -32,34 +25,11 @@ checkOptions(`npm run test:hosts -- [options]: three brokers and their clients i
 const isShort = hasFlag('--short')
 const names = isShort && !hasFlag('--only') ? shortFaults : chosenOption('--only', allFaults)
 const holdMs = 1000 * numberOption('--seconds', isShort ? 0 : 10)
-let cleanUp = (): void => {}
-
-for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
-  process.on(signal, () => process.exit(128 + constants.signals[signal]))
-}
-process.on('exit', () => cleanUp())
 
 /** Returns whether all of them passed. */
-async function runOnNewCluster(names: readonly FaultName[]): Promise<boolean> {
-  const network = new Network(process.pid)
-  const folder = mkdtempSync(join(tmpdir(), 'streambus-hosts-'))
-  let hasFailed = false
-  cleanUp = () => {
-    cleanUp = () => {}
-    network.delete()
-    if (!hasFailed) rmSync(folder, { recursive: true, force: true, maxRetries: 5 })
-  }
-  network.create()
-  const plan: Plan = { ownerPid: process.pid, folder, names, holdMs, judgesGaps: hasFlag('--judge-gaps') }
-  const [ip, ...args] = [...network.on('clients'), process.execPath, '--enable-source-maps', scenarios]
-  const timeout = names.length * (holdMs + hangsAfterMs)
-  const child = spawn(ip, [...args, JSON.stringify(plan)], { stdio: 'inherit', timeout, killSignal: 'SIGKILL' })
-  await once(child, 'exit')
-  hasFailed = child.exitCode !== 0
-  if (child.killed) console.error(`It did not end within ${timeout / 1000} s.`)
-  if (hasFailed) console.error(`The brokers' logs and data are in ${folder}.`)
-  cleanUp()
-  return !hasFailed
+function runOnNewCluster(names: readonly FaultName[]): Promise<boolean> {
+  const plan: Plan = { names, holdMs, judgesGaps: hasFlag('--judge-gaps') }
+  return runInNetwork(scenarios, plan, names.length * (holdMs + hangsAfterMs))
 }
 
 const reason = obstacle()
@@ -68,7 +38,6 @@ if (reason !== undefined) {
   // CI also runs on machines without root. The long form is asked for by name, so it fails.
   process.exit(isShort ? 0 : 1)
 }
-deleteAbandonedNetworks()
 const failed: FaultName[] = []
 for (const group of isShort ? [names] : names.map((name) => [name])) {
   if (!(await runOnNewCluster(group))) failed.push(...group)

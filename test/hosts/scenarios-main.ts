@@ -7,13 +7,12 @@ import { endWith } from '../support/options.js'
 import { Clients } from './clients.js'
 import { type Fault, type FaultName, faults, type Scene } from './faults.js'
 import { HostedCluster } from './hosted-cluster.js'
+import type { Place } from './in-network.js'
 import { judgeRecords } from './judge-records.js'
 import { brokerIds, Network } from './network.js'
 import { waitFor } from './wait-for.js'
 
 export interface Plan {
-  readonly ownerPid: number
-  readonly folder: string
   readonly names: readonly FaultName[]
   /** How long each fault lasts at least. */
   readonly holdMs: number
@@ -21,7 +20,7 @@ export interface Plan {
 }
 
 // run-hosts.ts wrote it.
-const plan = JSON.parse(process.argv[2]!) as Plan
+const plan = JSON.parse(process.argv[2]!) as Plan & Place
 const isKafka = (client: string): boolean => client.startsWith('Kafka')
 
 async function sceneOf(cluster: HostedCluster): Promise<Scene> {

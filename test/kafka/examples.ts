@@ -98,6 +98,11 @@ export const shareWorkers = {
 }
 
 /** The tests that ship in franz-go's module, compiled where Go keeps it. */
+export const soakProbes = {
+  java: inJava('test/chaos/soak/Probe.java'),
+  librdkafka: inPython('confluent-kafka', 'test/chaos/soak/probe.py'),
+}
+
 export const testsOfFranzGo: Example = {
   needs: ['go'],
   async build() {
