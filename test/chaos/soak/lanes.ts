@@ -8,7 +8,7 @@ export interface Lane {
   readonly topic: string
   readonly perSecond: number
   readonly valueBytes: number
-  /** Whose protocol it measures. Only these lanes count for the uptime. */
+  /** Whose protocol it measures. Only these lanes count for the uptime. The others write in bursts, once a second. */
   readonly probes?: 'ours' | 'kafka'
   /** Whether a reader follows it. */
   readonly isRead: boolean
@@ -22,7 +22,7 @@ export interface Lane {
 }
 
 export const keyCount = 500
-const usual = { perSecond: 20, valueBytes: 100, isRead: true, promise: 'log' } as const
+const usual = { perSecond: 10, valueBytes: 100, isRead: true, promise: 'log' } as const
 
 export const lanes = {
   javascript: { ...usual, topic: 'shop.javascript', probes: 'ours' },

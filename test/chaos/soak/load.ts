@@ -16,7 +16,7 @@ import pg from 'pg'
 import { program } from '../../hosts/hosted-cluster.js'
 import { waitFor } from '../../hosts/wait-for.js'
 import type { Command } from '../../kafka/program.js'
-import { keyCount, type LaneName, laneList, lanes } from './lanes.js'
+import { keyCount, type Lane, type LaneName, laneList, lanes } from './lanes.js'
 import { Ledger } from './ledger.js'
 import type { Programs } from './programs.js'
 import type { Site } from './site.js'
@@ -26,7 +26,7 @@ export const workerLanes = ['flow', 'connector', 'queue'] as const
 export type WorkerLane = (typeof workerLanes)[number]
 
 const clientMain = fileURLToPath(new URL('./client-main.js', import.meta.url))
-const tickMs = 50
+const tickMs = 20
 /** Beyond the longest default timeout of a client, which is librdkafka's five minutes for metadata. */
 const catchUpMs = 360_000
 
@@ -131,18 +131,21 @@ export class Load {
     const nowMs = performance.now()
     for (const [lane, write] of this.writers) {
       const ledger = this.ledgers[lane]
+      const { perSecond, probes }: Lane = lanes[lane]
+      const [stepMs, burst] = probes === undefined ? [1000, perSecond] : [1000 / perSecond, 1]
       // A record counts from when it was due, so a stall of this process is lost time too.
-      const dueMs = (): number => (ledger.sentAtMs.at(-1) ?? nowMs - tickMs) + 1000 / lanes[lane].perSecond
-      while (dueMs() <= nowMs + 1) {
-        const id = ledger.sentAtMs.push(dueMs()) - 1
-        write(id, ledger.valueOf(id))
+      for (let dueMs = (ledger.sentAtMs.at(-1) ?? nowMs - stepMs) + stepMs; dueMs <= nowMs; dueMs += stepMs) {
+        for (let count = 0; count < burst; count++) {
+          const id = ledger.sentAtMs.push(dueMs) - 1
+          write(id, ledger.valueOf(id))
+        }
       }
     }
   }
 
   /** Waits until no record that is older than this call is open, and the probes are answered promptly again. */
   async untilCaughtUp(): Promise<void> {
-    const sinceMs = performance.now() + 4 * tickMs
+    const sinceMs = performance.now() + 200
     const findLaggards = (): string | undefined => {
       const dueMs = Math.max(sinceMs, performance.now() - 1000)
       const late = laneList.filter(([name, lane]) => {

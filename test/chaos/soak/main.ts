@@ -127,7 +127,7 @@ async function soak(): Promise<void> {
   const tables: Table[] = []
   const sample = () =>
     void growth.sample().catch((error: Error) => problems.includes(error.message) || problems.push(error.message))
-  const sampler = setInterval(sample, Math.max(1000, runMs / 600))
+  const sampler = setInterval(sample, Math.max(3000, runMs / 600))
   try {
     const upgradedMs = await playYear(load).finally(() => clearInterval(sampler))
     problems.push(...growth.judge(upgradedMs, isLong))

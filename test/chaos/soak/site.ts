@@ -67,9 +67,8 @@ export class Site {
       brokerId: host === spareHost ? this.spareId : host,
       dataFolder: this.disks[host]!.dataFolder,
       grpcPort,
-      shards: 2,
       // At this load, larger ones would take half an hour to fill, which looks like a leak.
-      journalMemoryBytes: 32 * MiB,
+      journalMemoryBytes: 16 * MiB,
       volatileMemoryBytes: 4 * MiB,
       retentionCheckIntervalMs: 5000,
       archiveUrl: this.store.url().replace('127.0.0.1', nameOf('clients')),
