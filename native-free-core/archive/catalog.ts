@@ -157,6 +157,16 @@ export interface PointHead extends Omit<PointRef, 'name'> {
   /** Absent before feature level 6. */
   readonly tables?: StoredTables | undefined
   readonly rekey?: Rekey | undefined
+  readonly reservations?: readonly Reservation[] | undefined
+}
+
+/** A restored or promoted topic may have given out offsets from `ends` on. See reservations.ts. */
+export interface Reservation extends Pick<CatalogTopic, 'name' | 'lineage' | 'losses'> {
+  /** By partition. */
+  readonly ends: readonly number[]
+  readonly timeMs: number
+  /** The cluster and the revision of the promotion that made it. A restore is known by the topic's lineage. */
+  readonly promotion?: string
 }
 
 /** `backup rekey`: objects numbered from `number` on have the key with this id, and older ones are replaced. */

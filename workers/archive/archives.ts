@@ -2,7 +2,7 @@
  * The archives that one broker reads: its own with the noted point, the other region's, and any that a restore names.
  * Runs on: the archive worker. Touches: the stores.
  */
-import type { StoredCatalog } from '#core/archive/catalog.js'
+import type { Reservation, StoredCatalog } from '#core/archive/catalog.js'
 import type { ObjectStore } from '#core/archive/object-store.js'
 import { quoted } from '#core/base/text/shell-words.js'
 import type { ArchiveHost } from './host.js'
@@ -17,6 +17,8 @@ export class Archives {
   readonly own: Repository
   /** Whether this broker has read a point of the other region. */
   hasSeenPeer = false
+  /** Those of the other region's point that this broker has read last. */
+  peerReservations: readonly Reservation[] | undefined
   private readonly host: ArchiveHost
   private readonly others = new Map<string, Repository>()
 

@@ -3,8 +3,17 @@
  * skip new records. So it ends beyond the earlier topics of that name: just beyond them if their true ends are known.
  * Runs on: the archivist. Touches: the stores (reads).
  */
-import { type Catalog, type CatalogTopic, isFinal, isKept, type PointHead } from '#core/archive/catalog.js'
+import {
+  type Catalog,
+  type CatalogTopic,
+  isFinal,
+  isKept,
+  type PointHead,
+  type Reservation,
+} from '#core/archive/catalog.js'
 import { longLeap } from '#core/archive/record-counts.js'
+import { byName, covers } from '#core/archive/reservations.js'
+import type { Uuid } from '#core/base/bytes/uuid.js'
 import { regionOf } from '#core/cluster/metadata/archive-image.js'
 import type { Archives } from './archives.js'
 import type { ArchiveHost } from './host.js'
@@ -30,6 +39,7 @@ export class Leaps {
   private readonly archives: Archives
   private readonly own: Catalog | undefined
   private readonly foreign: Catalog | undefined
+  private readonly reserved: Record<'own' | 'foreign', (name: string) => readonly Reservation[]>
 
   /** `own` is this archive's newest point. `foreign` is that of the archive which the restore reads instead. */
   constructor(host: ArchiveHost, archives: Archives, own: Catalog | undefined, foreign: Catalog | undefined) {
@@ -37,31 +47,38 @@ export class Leaps {
     this.archives = archives
     this.own = own
     this.foreign = foreign
+    this.reserved = { own: byName(own?.head.reservations), foreign: byName(foreign?.head.reservations) }
   }
 
-  /** With `closesPresent`, the topic that has the name now is yet to be closed and deleted. */
-  async of(source: CatalogTopic, name: string, closesPresent = false): Promise<Leap> {
+  /**
+   * With `closesPresent`, the topic that has the name now is yet to be closed and deleted. `lineage` is that of the
+   * restored topic, which doesn't leap beyond its own reservation.
+   */
+  async of(source: CatalogTopic, name: string, closesPresent = false, lineage?: Uuid): Promise<Leap> {
     const earlier = await this.topicsOfName(source, name)
     const [last] = earlier
+    const unseen = [...this.reserved.own(name), ...(name === source.name ? this.reserved.foreign(name) : [])].filter(
+      (one) => one.lineage !== lineage && !earlier.some((topic) => covers(topic, one)),
+    )
     const isEndKnown =
+      unseen.length === 0 &&
       last !== undefined &&
       earlier.length < maxLives &&
       earlier.every((topic) => isFinal(topic) || (topic === last && closesPresent))
     const abroad = name === source.name ? this.foreign && (named(this.foreign, name) ?? source) : undefined
-    const isNewName = last === undefined && name !== source.name
+    const isNewName = last === undefined && unseen.length === 0 && name !== source.name
     const shortLeap = this.host.image().topicByName('__transaction_state') === undefined ? 0 : markerLeap
     const size = isNewName ? 0 : isEndKnown && abroad === undefined ? shortLeap : longLeap
     const all = [source, ...earlier, ...(abroad === undefined ? [] : [abroad])]
-    const ends = source.partitions.map(
-      (_, at) => Math.max(...all.map(({ partitions }) => partitions[at]?.end ?? 0)) + size,
-    )
+    const known = [...all.map(({ partitions }) => partitions.map(({ end }) => end)), ...unseen.map(({ ends }) => ends)]
+    const ends = source.partitions.map((_, at) => Math.max(...known.map((one) => one[at] ?? 0)) + size)
     const isSame =
       last?.home === source.home && source.partitions.every(({ end }, at) => end === last.partitions[at]?.end)
     return {
       ends,
       size,
       isLossy: !isNewName && !(isSame && isEndKnown),
-      losses: Math.max(...all.map(({ losses }) => losses)),
+      losses: Math.max(...[...all, ...unseen].map(({ losses }) => losses)),
     }
   }
 

@@ -9,6 +9,7 @@ import type { ArchiveProblem } from '#core/archive/archive-api.js'
 import { type Catalog, type HeadRegion, type PointHead, refOf, type StoredCatalog } from '#core/archive/catalog.js'
 import { nextDeleted, nextTopics, type PartitionResult, type Results } from '#core/archive/next-catalog.js'
 import { isBase, pointDocumentOf } from '#core/archive/point-format.js'
+import { nextReservations } from '#core/archive/reservations.js'
 import type { Uuid } from '#core/base/bytes/uuid.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { type RegionImage, regionOf } from '#core/cluster/metadata/archive-image.js'
@@ -167,8 +168,8 @@ export class PointWriter {
       checkInvariants(host, () => assertHorizon(noted.head, next.head, host.image().archive ?? {}))
     const changes = pointDocumentOf(noted, next)
     if (noted !== undefined && options.isForced !== true && timeMs - noted.head.timeMs < idleIntervalMs) {
-      const factsOf = ({ era, isWhole, region, tables, rekey }: PointHead): string =>
-        JSON.stringify([era, isWhole, region, tables, rekey])
+      const factsOf = ({ era, isWhole, region, tables, rekey, reservations }: PointHead): string =>
+        JSON.stringify([era, isWhole, region, tables, rekey, reservations])
       const isSame = changes.topics.length + changes.removed.length === 0 && factsOf(noted.head) === factsOf(next.head)
       // Others see that this cluster runs by its hint, or else by a new point.
       if (isSame && (await own.touch(linkOf(host, noted, timeMs)))) return noted
@@ -221,8 +222,9 @@ export class PointWriter {
       tables,
       rekey: await nextRekey(this.archives.own, noted, { topics, tables, timeMs, keyIds: round.keyIds }),
     }
+    const reservations = nextReservations({ head, topics }, parent, this.archives.peerReservations)
     return edits.reduce<Catalog>((catalog, edit) => edit(catalog), {
-      head,
+      head: { ...head, reservations },
       topics,
       deleted: nextDeleted(image, noted, topics, head),
     })

@@ -9,6 +9,7 @@
 import type { RejoinPlan } from '#core/archive/archive-api.js'
 import { type Catalog, isArchived, isKept, type PointLink, refOf, type StoredCatalog } from '#core/archive/catalog.js'
 import { claimedTerm, claimsWrites, outranks, ownRegion, regionIdOf, regionIn } from '#core/archive/region-ranks.js'
+import { missingFrom } from '#core/archive/reservations.js'
 import { overtaken, roleText } from '#core/cluster/metadata/archive-commands.js'
 import { type RegionImage, regionOf } from '#core/cluster/metadata/archive-image.js'
 import { hasRegistry } from '#core/cluster/metadata/internal-topics.js'
@@ -63,6 +64,12 @@ export class Regions {
           'backup status` says what to do once its next backup has failed. If its brokers are lost too, run ' +
           '`streambus region promote --force` here',
       )
+    }
+    if (peer !== undefined) {
+      // The other region's restore waits until this one's point has them.
+      const isNews = missingFrom(archives.peerReservations, peer.reservations).length > 0
+      archives.peerReservations = peer.reservations
+      if (isNews && role !== 'primary') this.rounds.runSoon()
     }
     if (await fenceIfNeeded(host, archives, peer)) this.rounds.runSoon()
     this.conflictDetector.see(peer)

@@ -2,11 +2,19 @@
  * Carries out the restore that the metadata holds. Every step can be repeated, so any archivist continues it:
  *
  *   check, schemas, delete what is replaced -> create -> users, ACLs, quotas, settings -> a point adopts the chunks
- *     -> fill, leap -> groups' offsets, queues -> open
+ *     -> fill, leap -> groups' offsets, queues -> a point reserves the offsets -> open
  *
  * Runs on: the archivist. Touches: the metadata, the stores (reads), the archive workers of all brokers.
  */
-import { type CatalogTopic, refOf, type Row, type StoredCatalog, storedTopicOf } from '#core/archive/catalog.js'
+import {
+  type CatalogTopic,
+  isArchived,
+  lineageOf,
+  refOf,
+  type Row,
+  type StoredCatalog,
+  storedTopicOf,
+} from '#core/archive/catalog.js'
 import type { PointDocument } from '#core/archive/point-format.js'
 import { configsFor } from '#core/archive/restore-request.js'
 import type { Uuid } from '#core/base/bytes/uuid.js'
@@ -22,6 +30,7 @@ import type { ArchiveHost } from './host.js'
 import { type Leap, Leaps } from './leaps.js'
 import { refusal } from './refusal.js'
 import type { Regions } from './regions.js'
+import { Reserver } from './reserver.js'
 import { sourcesOf } from './restore-sources.js'
 import type { Rounds } from './rounds.js'
 import { QueueRestore } from './stored-queues.js'
@@ -39,6 +48,7 @@ export class Restorer {
   private readonly archives: Archives
   private readonly rounds: Rounds
   private readonly regions: Regions
+  private readonly reserver: Reserver
   private checked = { revision: -1, entries: new WeakSet<object>() }
   private leaps = { revision: -1, byTopic: new Map<Uuid, Leap>() }
 
@@ -47,6 +57,7 @@ export class Restorer {
     this.archives = archives
     this.rounds = rounds
     this.regions = regions
+    this.reserver = new Reserver(host, archives, rounds, regions)
   }
 
   /** Returns whether the next step should follow at once. */
@@ -78,11 +89,20 @@ export class Restorer {
       const queues = new QueueRestore(host, repository.objects, catalog, archiveRevision)
       await queues.restore(present, job.topics === undefined ? 'all' : 'topics')
     }
+    const lossesOf = (topicId: Uuid): number => leaps.get(topicId)!.losses + Number(leaps.get(topicId)!.isLossy)
+    await this.reserver.forRestore(
+      present.flatMap(({ topicId, ends }) => {
+        const topic = host.image().topicById(topicId)
+        if (topic === undefined || !isArchived(topic)) return []
+        const timeMs = host.clock.timeMs()
+        return { name: topic.name, lineage: lineageOf(topic), ends, losses: lossesOf(topicId), timeMs }
+      }),
+    )
     // After a takeover, the other region may have been promoted before it saw this cluster's first point.
     if (job.topics === undefined) await this.regions.tryReadPeer()
     await eachOf(present, 8, ({ topicId }) => {
-      const { losses, isLossy } = leaps.get(topicId)!
-      const marks = { state: 'open', ...((losses > 0 || isLossy) && { losses: losses + Number(isLossy) }) } as const
+      const losses = lossesOf(topicId)
+      const marks = { state: 'open', ...(losses > 0 && { losses }) } as const
       return host.change({ type: 'markTopic', version: 1, archiveRevision, topicId, marks })
     })
     await changePlan(host, archiveRevision, { restore: await this.nextOf(job) })
@@ -195,7 +215,7 @@ export class Restorer {
     const leaps = new Leaps(this.host, this.archives, await this.archives.noted(), latest)
     const byTopic = new Map<Uuid, Leap>()
     for (const { topicId, name, archive } of topics)
-      byTopic.set(topicId, await leaps.of(catalog.topics.get(archive!.sourceId!)!, name))
+      byTopic.set(topicId, await leaps.of(catalog.topics.get(archive!.sourceId!)!, name, false, archive!.lineage))
     this.leaps = { revision, byTopic }
     return byTopic
   }

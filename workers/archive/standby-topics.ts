@@ -48,7 +48,12 @@ export class StandbyTopics {
   }
 
   /** All archivists of one revision must ask for the same, since the commands of a replaced one may arrive late. */
-  async follow(catalog: Catalog, ends: LogEnds, archiveRevision: number, newLosses: number): Promise<FillTarget[]> {
+  async follow(
+    catalog: Catalog,
+    ends: LogEnds,
+    archiveRevision: number,
+    lossesOf: (source: CatalogTopic) => number,
+  ): Promise<FillTarget[]> {
     const { host } = this
     const sources = userTopicsOf(catalog)
     const copies = new Map(sources.map((source) => [source, this.copyOf(source, ends)]))
@@ -59,7 +64,7 @@ export class StandbyTopics {
       .topics.filter((topic) => !topic.isInternal && isArchived(topic) && !kept.has(topic.topicId))
     await eachOf(stale, 32, ({ topicId }) => this.rounds.deleteTopic(topicId, archiveRevision))
     await eachOf(copies, 8, async ([source, copy]) => {
-      const losses = source.losses + newLosses
+      const losses = lossesOf(source)
       if (copy !== undefined) return this.update(copy, { ...source, losses }, archiveRevision)
       if (host.image().topicByName(source.name) !== undefined) {
         const what = `topic ${source.name} has backup.enable=false here, and the primary has another of that name`

@@ -7,7 +7,15 @@
  * Runs on: the archivist. Touches: both stores, the metadata, the archive workers of all brokers.
  */
 import type { ArchiveProblem } from '#core/archive/archive-api.js'
-import { type Catalog, type PointLink, refOf, type StoredCatalog, userTopicsOf } from '#core/archive/catalog.js'
+import {
+  type Catalog,
+  type CatalogTopic,
+  type PointLink,
+  refOf,
+  type Reservation,
+  type StoredCatalog,
+  userTopicsOf,
+} from '#core/archive/catalog.js'
 import { ownSettings } from '#core/archive/access-entries.js'
 import { longLeap } from '#core/archive/record-counts.js'
 import {
@@ -18,6 +26,7 @@ import {
   regionIn,
   startOverNameOf,
 } from '#core/archive/region-ranks.js'
+import { byName, missingFrom, unionOf } from '#core/archive/reservations.js'
 import { isTiered } from '#core/base/config/topic-config.js'
 import { assert } from '#core/base/errors/assert.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
@@ -31,6 +40,7 @@ import type { ArchiveHost } from './host.js'
 import { checkInvariants } from './invariants.js'
 import { listText, problemOf, refusal } from './refusal.js'
 import type { Regions } from './regions.js'
+import { Reserver } from './reserver.js'
 import type { Rounds } from './rounds.js'
 import { Staging } from './staging.js'
 import { logEnds, StandbyTopics } from './standby-topics.js'
@@ -61,11 +71,14 @@ export class Standby {
   private readonly regions: Regions
   private readonly topics: StandbyTopics
   private readonly staging: Staging
+  private readonly reserver: Reserver
   /** The point of the first copy, and whether that is complete. */
   private first: { readonly catalog: StoredCatalog; isDone: boolean } | undefined
   /** The staged point that has been applied. */
   private appliedName = ''
   private followedSchemas = ''
+  /** A forced promotion leaps beyond these. The staged point may be from before their restores. */
+  private reservations: readonly Reservation[] = []
 
   constructor(host: ArchiveHost, archives: Archives, rounds: Rounds, regions: Regions) {
     this.host = host
@@ -74,6 +87,7 @@ export class Standby {
     this.regions = regions
     this.topics = new StandbyTopics(host, rounds)
     this.staging = new Staging(host, archives)
+    this.reserver = new Reserver(host, archives, rounds, regions)
   }
 
   /** Returns whether to continue at once. */
@@ -250,9 +264,40 @@ export class Standby {
 
   /** `isLossy` is set in a promotion, which fills up to the ends and not only to the stable ends. */
   private async follow(catalog: StoredCatalog, revision: number, isLossy?: boolean): Promise<FillTarget[]> {
-    const leaps = isLossy === true ? this.leapsSince(catalog) : 0
-    const targets = await this.topics.follow(catalog, await logEnds(this.host), revision, leaps)
-    return isLossy === undefined ? targets : withEnds(catalog, targets, leaps * longLeap)
+    const leapOf = isLossy === true ? this.leapsFrom(catalog) : undefined
+    const lossesOf = (topic: CatalogTopic): number => (leapOf?.(topic) ?? topic).losses
+    const targets = await this.topics.follow(catalog, await logEnds(this.host), revision, lossesOf)
+    if (isLossy === undefined) return targets
+    return targets.map((target) => {
+      const source = catalog.topics.get(target.sourceId)!
+      return { ...target, ends: leapOf?.(source).ends ?? source.partitions.map(({ end }) => end) }
+    })
+  }
+
+  /** Returns a function that says where a forced promotion continues each topic. */
+  private leapsFrom(catalog: StoredCatalog): (topic: CatalogTopic) => Reservation {
+    const [leaps, reservedOf] = [this.leapsSince(catalog), byName(this.reservations)]
+    const [promotion, timeMs] = [this.promotionId(), this.host.clock.timeMs()]
+    return ({ name, lineage, partitions, losses }) => {
+      const reserved = reservedOf(name)
+      const endOf = (end: number, at: number): number =>
+        Math.max(end + leaps * longLeap, ...reserved.map(({ ends }) => (ends[at] ?? 0) + longLeap))
+      const ends = partitions.map(({ end }, at) => endOf(end, at))
+      const allLosses = Math.max(losses + leaps, ...reserved.map((one) => one.losses + 1))
+      return { name, lineage, ends, losses: allLosses, timeMs, promotion }
+    }
+  }
+
+  private promotionId(): string {
+    return `${this.host.image().clusterId}:${revisionOf(this.host)}`
+  }
+
+  /** Returns whether there are new ones. */
+  private async learnReservations(): Promise<boolean> {
+    const known = unionOf((await this.archives.noted())?.head.reservations, this.archives.peerReservations)
+    const news = missingFrom(this.reservations, known).filter(({ promotion }) => promotion !== this.promotionId())
+    this.reservations = [...this.reservations, ...news]
+    return news.length > 0
   }
 
   private async promote(region: RegionImage, archiveRevision: number): Promise<boolean> {
@@ -271,10 +316,15 @@ export class Standby {
       this.rounds.runSoon()
       return true
     }
+    if (isLossy) await this.learnReservations()
     const isMoving = await this.apply(place, catalog, archiveRevision, isLossy)
     if (this.outcome !== undefined) return isMoving
     await this.followGroups(place, catalog, await this.follow(catalog, archiveRevision, isLossy), archiveRevision)
-    if (isLossy) await regions.announcePromotion()
+    if (isLossy) {
+      await this.reserver.forPromotion(userTopicsOf(catalog).map(this.leapsFrom(catalog)))
+      await regions.announcePromotion()
+      if (await this.learnReservations()) return true
+    }
     const { peer } = regions
     if (peer !== undefined && outranks(regionIn(peer), ownRegion(host.image()))) {
       // The other region has taken the role back meanwhile. After a leap, this one's logs differ from its.
@@ -322,11 +372,4 @@ export class Standby {
     const missedTerms = term - head.region.term - Number(staged?.isOwn === true && wasFenced !== true)
     return 1 + Math.max(missedTerms, Number(wasFenced === true))
   }
-}
-
-function withEnds({ topics }: StoredCatalog, targets: readonly FillTarget[], leap: number): FillTarget[] {
-  return targets.map((target) => ({
-    ...target,
-    ends: topics.get(target.sourceId)!.partitions.map(({ end }) => end + leap),
-  }))
 }

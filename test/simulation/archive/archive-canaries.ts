@@ -15,6 +15,7 @@ import { Ownership } from '#workers/archive/ownership.js'
 import { PartitionUpload } from '#workers/archive/partition-upload.js'
 import { PointWriter } from '#workers/archive/point-writer.js'
 import { Regions } from '#workers/archive/regions.js'
+import { Reserver } from '#workers/archive/reserver.js'
 import { Rewriter } from '#workers/archive/rewriter.js'
 import { Staging } from '#workers/archive/staging.js'
 import { Standby } from '#workers/archive/standby.js'
@@ -199,6 +200,7 @@ const copies: Readonly<Record<string, Canary>> = {
     ...(await real(source, name)),
     ends: source.partitions.map(({ end }) => end),
   })),
+  'restore-reserves-nothing': around(Reserver, 'forRestore', async () => undefined),
   'streams-keep-their-generation': around(Leaps, 'of', async (_leaps, real, ...args) => ({
     ...(await real(...args)),
     isLossy: false,
@@ -244,6 +246,7 @@ export const archiveCanaries = { ...uploads, ...cuts, ...tiersAndCompaction, ...
 
 export const mistakeCanaries: Readonly<Record<string, Canary>> = {
   'promotion-gives-no-notice': around(Regions, 'announcePromotion', async () => undefined),
+  'promotion-ignores-reservations': around(Standby, 'learnReservations', async () => false),
   'takeover-makes-a-primary': around(Takeover, 'planRole', async (_takeover, _real, _request, { head }) => ({
     region: { role: 'primary', term: head.region.term, peerId: head.region.peerId },
     warnings: [],

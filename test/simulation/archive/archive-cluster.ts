@@ -48,6 +48,8 @@ export class ArchiveCluster {
   isGone = false
   /** Another cluster has taken over its archive. */
   isRetired = false
+  /** It has opened topics without knowing that the other region has their leap. */
+  hasLeaptAlone = false
   private readonly state: MetadataState
   private readonly around: Surroundings
 

@@ -52,7 +52,22 @@ class Story {
     const at = time.random.chance(0.5) ? operator.somePoint(old) : undefined
     if (time.random.chance(0.4)) old.destroy()
     else time.repeat(1, 600, () => old.isGone || operator.forget(old))
-    const next = world.add('the successor', 'east')
+    let next = await this.takeOver('the successor', at)
+    if (time.random.chance(0.5)) {
+      // It takes writes for a moment, and is lost before its next point.
+      next.unreachableUrl = 'east'
+      await time.sleep(200, 1500)
+      next.destroy()
+      next = await this.takeOver('the second successor', undefined)
+    }
+    await this.chores(next, 4000)
+    old.destroy()
+    await this.end(next)
+  }
+
+  private async takeOver(name: string, at: object | undefined): Promise<ArchiveCluster> {
+    const { time, operator } = this
+    const next = this.world.add(name, 'east')
     const request = { takeOver: true, force: true, at, configs: { 'retention.ms': '-1' } }
     const takeOver = async () => {
       if (time.isFaulty(0.5)) next.slowRequests = 'PUT owner'
@@ -63,9 +78,7 @@ class Story {
     await operator.until('the takeover is refused', () => next.image.archive?.point, takeOver)
     time.count('takeovers')
     await operator.restored(next)
-    await this.chores(next, 4000)
-    old.destroy()
-    await this.end(next)
+    return next
   }
 
   async switches(): Promise<void> {

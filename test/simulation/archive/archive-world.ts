@@ -69,6 +69,7 @@ export class ArchiveWorld {
     if (marks?.state === 'open') this.restored(cluster, topicId)
     if (before?.region?.role === 'standby' && cluster.region.role === 'primary' && cluster.region.fork !== undefined) {
       const old = this.clusters.findLast((one) => one.store !== cluster.store && this.points.lastJudged.has(one))!
+      cluster.hasLeaptAlone ||= cluster.region.fork.isLossy
       this.copies.promoted(cluster, old, cluster.region.fork)
       this.time.count(cluster.region.fork.isLossy ? 'promotions' : 'switches')
     }

@@ -36,10 +36,11 @@ function offsetsOf(cluster: ArchiveCluster): Map<string, number> {
 }
 
 export class CopyJudge {
+  /** False in a history without faults, where the regions always read each other's archives. */
+  mayBeCutOff = true
   private readonly time: VirtualTime
   private readonly ledger: Ledger
   private readonly points: PointJudge
-  private readonly unrecorded = new Set<ModelLog>()
 
   constructor(time: VirtualTime, ledger: Ledger, points: PointJudge) {
     this.time = time
@@ -68,14 +69,13 @@ export class CopyJudge {
       const difference = differenceOf(readable(cluster, log, from), rest, isCompacted(source))
       time.require(difference === undefined, () => `${what} ${difference}`)
       const isPromotion = cluster.image.archive?.restore === undefined
-      const knownEnd = isPromotion ? source.partitions[log.partition].end : Infinity
-      const highest = this.earlierOf(log, knownEnd)
-      // A known gap: a takeover that can't see the other region doesn't know the offsets that it has given out.
+      const highest = this.earlierOf(log)
+      // A known gap: a region that can't see the other one doesn't know the offsets that it has given out.
       const isTakeOver = !isPromotion && cluster.image.archive.restore.topics === undefined
-      const isOfRegion = this.points.clusters.some(
-        ({ store, allLogs }) => store === cluster.store && allLogs.includes(highest?.log),
-      )
-      const earlier = cluster.region.role === 'fenced' || (isTakeOver && !isOfRegion) ? undefined : highest
+      const writer = this.points.clusters.find(({ allLogs }) => allLogs.includes(highest?.log))
+      const isCutOff = isPromotion && writer?.hasLeaptAlone === true && this.mayBeCutOff
+      const isUnseen = writer?.store !== cluster.store && (isTakeOver || isCutOff)
+      const earlier = cluster.region.role === 'fenced' || isUnseen ? undefined : highest
       time.require(log.end >= (earlier?.end ?? 0), () => `${what} uses offset ${log.end} a second time`)
       const last =
         name === 'chats' ? earlier?.log.history.findLast((one) => one.entries.length > 0)?.entries[0] : undefined
@@ -96,26 +96,12 @@ export class CopyJudge {
     log.history.unshift({ base: 0, end: 0, bytes: new Uint8Array(0), entries })
   }
 
-  /** Returns how far readers of this name can have got. `knownEnd` is as far as a promoted region has seen them go. */
-  private earlierOf(log: ModelLog, knownEnd: number) {
+  /** Returns how far readers of this name can have got. */
+  private earlierOf(log: ModelLog) {
     const highest = this.ledger.highest.get(log.label)
     // A power cut takes back unsynced offsets, and so does a recovery.
     if (highest === undefined || highest.end > highest.log.end || highest.log.lostHistories.length > 0) return undefined
-    // A known gap: if a cluster is lost before its successor can know of a restore's leap, that leap is repeated.
-    const { openedEnd } = highest.log
-    const isUnrecorded = openedEnd > knownEnd || (openedEnd > 0 && !this.isRecorded(highest.log))
-    if (isUnrecorded) this.unrecorded.add(highest.log)
-    return this.unrecorded.has(highest.log) ? undefined : highest
-  }
-
-  /** Whether a point that was published before a successor claimed the store has the log's leap. */
-  private isRecorded(log: ModelLog): boolean {
-    return [...this.points.points.values()].some(({ catalog, head, store }) => {
-      if ((store.everStored.get(`points/${head.era}/${head.number}`) ?? Infinity) > head.era + 1) return false
-      const topic = catalog.topics.get(log.topicId)
-      const isOfLog = topic !== undefined && topic.state !== 'restoring' && this.points.logsOf(topic).includes(log)
-      return head.isWhole && isOfLog && topic.partitions[log.partition].end >= log.openedEnd
-    })
+    return highest
   }
 
   private checkGroups(cluster: ArchiveCluster, log: ModelLog, point, source): void {
@@ -132,12 +118,7 @@ export class CopyJudge {
 
   promoted(cluster: ArchiveCluster, old: ArchiveCluster, { number, isLossy }): void {
     const point = this.points.pointOf(old, number)
-    for (const source of userTopicsOf(point.catalog)) {
-      // The old primary may give out its highest offset only later.
-      for (const log of old.logsOf(source.name))
-        if (log.openedEnd > source.partitions[log.partition].end) this.unrecorded.add(log)
-      this.opened(cluster, source.name, point, source)
-    }
+    for (const source of userTopicsOf(point.catalog)) this.opened(cluster, source.name, point, source)
     if (isLossy) return
     const difference = this.regionDifference(old, cluster)
     this.time.require(difference === undefined, () => `after a switch, ${difference}`)

@@ -2,6 +2,7 @@
  * One history of two regions whose operators run any command at any moment, and then do what the status says.
  * Runs on: the process that simulates.
  */
+import { isKept } from '#core/archive/catalog.js'
 import { claimsWrites } from '#core/archive/region-ranks.js'
 import { topicTable } from './archive-clients.js'
 import type { ArchiveCluster } from './archive-cluster.js'
@@ -71,7 +72,7 @@ class Mistakes {
       () => west.region.staged,
       () => this.obey(west),
     )
-    time.hasFaults = time.random.seed % 2 === 1
+    time.hasFaults = world.copies.mayBeCutOff = time.random.seed % 2 === 1
     const running: Promise<unknown>[] = []
     for (const untilMs = time.nowMs + mistakesMs; time.nowMs < untilMs; ) {
       await time.sleep(1, time.random.pick([50, 1000, 4000]))
@@ -151,6 +152,30 @@ class Mistakes {
     return operator.command(cluster, 'promote')
   }
 
+  /** The manual's way out if both regions were lost during a promotion, and neither standby can catch up. */
+  private async reviveIfBothFollow(): Promise<void> {
+    const { operator, world, regions } = this
+    const isStuck = () => regions.every(({ region }) => region.role === 'standby' && region.staged === undefined)
+    if (isStuck()) await world.time.sleep(5000)
+    if (!isStuck()) return
+    const [first, second] = regions.map((cluster) => world.points.notedOf(cluster)!.head)
+    const index = Number((second.wholeMs ?? 0) > (first.wholeMs ?? 0))
+    const { archiveUrl, peerArchiveUrl } = regions[index]!.settings
+    regions[index]!.destroy()
+    const next = (regions[index] = world.add(`${archiveUrl} ${world.clusters.length}`, archiveUrl))
+    const head = [first, second][index]
+    const at = isKept(head, head.lastWhole) ? { number: head.lastWhole } : undefined
+    const request = { takeOver: true, replace: true, force: true, rough: true, at }
+    const takeOver = () => operator.command(next, 'restore', request)
+    await operator.until('the takeover is refused', () => next.image.archive?.point, takeOver)
+    await operator.restored(next)
+    next.settings.peerArchiveUrl = peerArchiveUrl
+    for (const { id } of next.brokers) {
+      next.crash(id)
+      next.restart(id)
+    }
+  }
+
   private async recover(): Promise<void> {
     const { operator, world, regions } = this
     const inRole = (role: string) => regions.find(({ region }) => region.role === role && region.change === undefined)
@@ -165,6 +190,7 @@ class Mistakes {
       isInOrder,
       async () => {
         for (const cluster of regions) await this.obey(cluster)
+        await this.reviveIfBothFollow()
       },
     )
     world.ledger.isQuiet = true
