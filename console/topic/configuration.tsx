@@ -22,7 +22,7 @@ const rows: Readonly<Record<string, ConfigRow>> = topicConfigRows
 const withoutSpace = (value: string) => value.replace(/^(\d+) ([A-Za-z]+)$/, '$1$2')
 
 export function TopicConfiguration({ topic }: { topic: string }) {
-  const asked = useAnswer((current, signal) => current.admin().describeTopic(topic, { signal }), topic)
+  const asked = useAnswer((current, signal) => current.admin().describeTopic(topic, { signal, partial: true }), topic)
   const changes = useSignal<ReadonlyMap<string, string>>(new Map())
   const error = useSignal<unknown>(undefined)
   const entries = Array.from(changes.value, ([name, text]): [string, string] => [name, settingValue(text, rows[name]!)])

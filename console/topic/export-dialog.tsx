@@ -2,6 +2,7 @@
  * Saves all of a list's records to a file, after showing which ones and how many.
  * Runs on: browsers. Touches: the broker.
  */
+import { missingText } from '#core/client/missing-partitions.js'
 import { useSignal } from '@preact/signals'
 import { useEffect, useMemo } from 'preact/hooks'
 import { client } from '../frame/session.js'
@@ -77,9 +78,15 @@ export function ExportDialog({ reader, topics, filter, from, command }: ExportDi
     >
       {spans.value !== undefined && (
         <p>
-          {filter === '' ? `All ${all}` : `Those of ${all} that match ${filter}`}, as lines of JSON.
+          {filter === ''
+            ? `${reader.missing.value.length > 0 ? '' : 'All '}${all}`
+            : `Those of ${all} that match ${filter}`}
+          , as lines of JSON.
           {isLarge && ` A file has up to ${exactText(maxRecords)}, the newest. This command prints all:`}
         </p>
+      )}
+      {reader.missing.value.length > 0 && (
+        <p class="warn">The file will be incomplete: {missingText(reader.missing.value)}.</p>
       )}
       {isLarge && <Command text={command} />}
       {(isBusy.value || saved.value !== undefined) && (

@@ -2,6 +2,7 @@
  * The records of one or more topics. New ones appear live, older ones on scrolling, and others by a jump or a search.
  * Runs on: browsers. Touches: the broker.
  */
+import { missingText } from '#core/client/missing-partitions.js'
 import { type Signal, useSignal } from '@preact/signals'
 import { useEffect, useLayoutEffect, useMemo, useRef } from 'preact/hooks'
 import { address, go, hrefOf, keep } from '../frame/address.js'
@@ -147,6 +148,9 @@ function NoRecords({ reader, topics, filter }: { reader: Reader; topics: readonl
       </Notice>
     )
   }
+  if (reader.missing.value.length > 0) {
+    return <Notice title="No records can be read" text="They appear here as soon as their partitions are back." />
+  }
   const [topic] = topics
   return (
     <Notice title="No records yet" text="They appear here as soon as somebody writes one.">
@@ -236,6 +240,12 @@ export function Messages({ topics, leaderless }: { topics: readonly string[]; le
     keep('from', '')
     restarts.value++
   }
+  const missing = reader.missing.value
+  const isOutdated = reader.isOutdated.value
+  const mayReload = isOutdated && !isReading && !isStill.value && !reader.isFiltered
+  useEffect(() => {
+    if (mayReload) restarts.value++
+  }, [mayReload])
   if (error !== undefined && !isWrongFilter && reader.lines.length === 0) {
     return <TopicError topics={topics} error={error} />
   }
@@ -293,20 +303,25 @@ export function Messages({ topics, leaderless }: { topics: readonly string[]; le
           </Button>
         </span>
       </div>
+      {missing.length > 0 && (
+        <div class="progress">
+          <p class="warn" role="status">
+            {isOutdated
+              ? 'This list is incomplete. A partition that it lacks is back.'
+              : `This list is incomplete: ${missingText(missing)}.`}
+          </p>
+          {isOutdated && (
+            <Button look="small" onClick={() => restarts.value++}>
+              Load again
+            </Button>
+          )}
+        </div>
+      )}
       {reader.lines.length === 0 ? (
         isWrongFilter ? null : reader.isReady.value ? (
           <Waiting reader={reader}>
             <NoRecords reader={reader} topics={topics} filter={filter} />
           </Waiting>
-        ) : leaderless > 0 ? (
-          <Notice
-            title={`The list waits for ${countOf(leaderless, 'partition')} without a leader`}
-            text="It begins by itself as soon as every partition can be read."
-          >
-            <a class="button" href={hrefOf(['topics', topics[0]!, 'partitions'])}>
-              Partitions
-            </a>
-          </Notice>
         ) : (
           <Blank />
         )

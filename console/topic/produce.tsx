@@ -38,7 +38,7 @@ interface Start {
 }
 
 async function startOf(current: Client, topic: string, like: string, signal: AbortSignal): Promise<Start> {
-  const whole = await wholeTopics(current, [topic], signal)
+  const { whole, missing } = await wholeTopics(current, [topic], signal)
   const place = like === '' ? undefined : startPlaceOf(like, Date.now(), false)
   const spans = place?.kind === 'record' ? spansAt(whole, place.partition, place.offset) : whole
   const filled = spans.filter(({ startOffset, endOffset }) => startOffset < endOffset)
@@ -46,7 +46,7 @@ async function startOf(current: Client, topic: string, like: string, signal: Abo
   const read = filled.length === 0 ? undefined : await readSpans(current, filled, 1, 'newest', signal).catch(() => {})
   const found = read?.lines.find((line) => line.kind === 'record')
   const subjects = decodedTopics.has(topic) ? await subjectsToEncode(topic, signal) : []
-  return { partitionCount: whole.length, like: found, subjects }
+  return { partitionCount: whole.length + missing.length, like: found, subjects }
 }
 
 function spansAt(whole: readonly Span[], partition: number, offset: number): Span[] {

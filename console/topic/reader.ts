@@ -8,7 +8,7 @@
  *                                                            <-- readNewer, after a jump to an earlier place
  */
 import { signal } from '@preact/signals'
-import { type Client, type Consumer, StreamBusError } from '#src/client/browser.js'
+import { type Client, type Consumer, StreamBusError, type TopicPartition } from '#src/client/browser.js'
 import { Columns } from './columns.js'
 import { RecordWindow } from './record-window.js'
 import { type StartPlace, startPlaceOf } from './place.js'
@@ -62,6 +62,10 @@ export class Reader {
   readonly waitingCount = signal(0)
   /** Undefined if every record is shown. */
   readonly sampled = signal<{ readonly shown: number; readonly perS: number } | undefined>(undefined)
+  /** The partitions that the list lacks, because they could not be reached. */
+  readonly missing = signal<readonly TopicPartition[]>([])
+  /** True once one of those can be read. Only a new reader can sort its records in. */
+  readonly isOutdated = signal(false)
   readonly columns = new Columns()
   /** The record that `from` names. */
   wanted: ShownRecord | undefined
@@ -135,9 +139,8 @@ export class Reader {
   }
 
   private async open(): Promise<void> {
-    const { client, options, isFiltered } = this
-    const { signal: left } = this.leaving
-    const whole = await wholeTopics(client, options.topics, left)
+    const { options, isFiltered } = this
+    const whole = await this.readable(this.leaving.signal)
     const starts = await this.startsOf(whole)
     if (this.place.kind !== 'latest') this.starts = starts
     const startOf = (span: Span) => starts.get(placeKey(span)) ?? span.startOffset
@@ -159,10 +162,34 @@ export class Reader {
     this.isReady.value = true
   }
 
+  /** Returns the spans of the partitions that the list has. One that was missing once stays out. */
+  private async readable(ended: AbortSignal): Promise<Span[]> {
+    const { whole, missing } = await wholeTopics(this.client, this.options.topics, ended)
+    const known = this.missing.peek()
+    const keys = new Set(known.map(placeKey))
+    if (missing.length > 0) this.missing.value = [...known, ...missing.filter((one) => !keys.has(placeKey(one)))]
+    if (known.length === 0 && missing.length > 0) void this.watchMissing()
+    return whole.filter((span) => !keys.has(placeKey(span)))
+  }
+
+  private async watchMissing(): Promise<void> {
+    const { client, options, leaving } = this
+    while (!leaving.signal.aborted && !this.isOutdated.peek()) {
+      await new Promise((resolve) => setTimeout(resolve, retryMs))
+      const found = await wholeTopics(client, options.topics, leaving.signal).catch(() => undefined)
+      const keys = new Set(this.missing.peek().map(placeKey))
+      if (found?.whole.some((span) => keys.has(placeKey(span)))) this.isOutdated.value = true
+    }
+  }
+
   private async startsOf(whole: readonly Span[]): Promise<ReadonlyMap<string, number>> {
     const { client, options, leaving } = this
     try {
       this.place = startPlaceOf(options.from, Date.now(), options.isUtc)
+      const { place } = this
+      if (place.kind === 'record' && this.missing.peek().some(({ partition }) => partition === place.partition)) {
+        throw new StreamBusError('USAGE', `partition ${place.partition} can’t be reached`, { remedy: '' })
+      }
       return await startOffsetsOf(client, whole, this.place, leaving.signal)
     } catch (thrown) {
       const error = StreamBusError.from(thrown)
@@ -175,7 +202,7 @@ export class Reader {
 
   /** Returns everything that the list covers, loaded or not, from its start position to the newest record. */
   async allSpans(signal: AbortSignal): Promise<Span[]> {
-    const whole = await wholeTopics(this.client, this.options.topics, signal)
+    const whole = await this.readable(signal)
     const spans = whole.map((span): Span => {
       const startOffset = Math.max(span.startOffset, this.starts.get(placeKey(span)) ?? 0)
       return { ...span, startOffset }
@@ -198,7 +225,10 @@ export class Reader {
     for (const topic of options.topics) {
       const from = { offsets: recordWindow.nextOffsets(topic) }
       const filter = this.isFiltered ? options.filter : undefined
-      const more = { creditBytes: 256 * 1024, whenOutOfRange: 'earliest', signal: ended } as const
+      const isPartial = this.missing.peek().some((one) => one.topic === topic)
+      const partitions = isPartial ? Object.keys(from.offsets).map(Number) : undefined
+      if (partitions?.length === 0) continue
+      const more = { partitions, creditBytes: 256 * 1024, whenOutOfRange: 'earliest', signal: ended } as const
       this.follow(client.consumer({ topic, from, filter, decode: decodedTopics.has(topic), ...more })).catch(
         (error: unknown) => {
           if (!ended.aborted) this.fail(error)
@@ -280,7 +310,7 @@ export class Reader {
     if (this.isLive.value) return
     await this.read(async (ended) => {
       const { recordWindow } = this
-      const whole = await wholeTopics(this.client, this.options.topics, ended)
+      const whole = await this.readable(ended)
       const spans = recordWindow.after(whole)
       if (spans.length > 0) {
         const { lines, rest } = await readSpans(this.client, spans, pageLength, 'oldest', ended)

@@ -3,20 +3,35 @@
  * Runs on: browsers. Touches: the broker.
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
-import type { Client } from '#src/client/exports.js'
+import type { Client, TopicPartition } from '#src/client/exports.js'
 import { exactText } from '../words.js'
 import type { StartPlace } from './place.js'
 import { readMatches } from './read-spans.js'
 import { lengthOf, placeKey, type Span } from './records.js'
 
-/** Returns the topics' current offset ranges. Rejects if a topic does not exist or the user may not see it. */
-export async function wholeTopics(client: Client, topics: readonly string[], signal: AbortSignal): Promise<Span[]> {
-  const described = await Promise.all(topics.map((topic) => client.admin().describeTopic(topic, { signal })))
-  return described.flatMap(({ name, partitions }) =>
-    partitions.map(({ partition, logStartOffset, highWatermark }) => {
-      return { topic: name, partition, startOffset: logStartOffset, endOffset: highWatermark }
-    }),
-  )
+export interface WholeTopics {
+  /** The current offset range of each partition that can be read. */
+  readonly whole: Span[]
+  readonly missing: TopicPartition[]
+}
+
+/** Rejects if a topic does not exist or the user may not see it. */
+export async function wholeTopics(
+  client: Client,
+  topics: readonly string[],
+  signal: AbortSignal,
+): Promise<WholeTopics> {
+  const options = { signal, partial: true }
+  const described = await Promise.all(topics.map((topic) => client.admin().describeTopic(topic, options)))
+  const found: WholeTopics = { whole: [], missing: [] }
+  for (const { name: topic, partitions } of described) {
+    for (const { partition, leader, logStartOffset, highWatermark } of partitions) {
+      // A read up to the end would wait for a leader, even if a copy can be reached.
+      if (highWatermark < 0 || leader < 0) found.missing.push({ topic, partition })
+      else found.whole.push({ topic, partition, startOffset: logStartOffset, endOffset: highWatermark })
+    }
+  }
+  return found
 }
 
 /** Returns the offset at which each span of `whole` starts for `place`, keyed by `placeKey`. */
@@ -38,7 +53,8 @@ export async function startOffsetsOf(
   const { timestampMs } = place
   const found = await Promise.all(
     [...new Set(whole.map(({ topic }) => topic))].map(async (topic) => {
-      const answers = await client.admin().listOffsets(topic, { timestampMs }, { signal })
+      const partitions = whole.filter((span) => span.topic === topic).map(({ partition }) => partition)
+      const answers = await client.admin().listOffsets(topic, { timestampMs }, { partitions, signal })
       return answers.map(({ partition, offset }): [string, number] => {
         const key = placeKey({ topic, partition })
         const end = ends.get(key) ?? 0

@@ -30,6 +30,8 @@ export interface ClusterAccess {
   image(): MetadataImage
   /** Changes metadata; resolves when every shard has applied it. Throws StreamBusError. */
   change(command: MetadataCommand): Promise<CommandValue>
+  /** Resolves when this broker's shards have the image, which they get after main. Only on main. */
+  whenShardsKnow?(): Promise<unknown>
   /** Only with `chaos: true`. */
   readonly faults?: { inject(request: InjectFaultRequest): void } | undefined
   newTopicId(): Uuid

@@ -660,6 +660,11 @@ export class Broker implements ClusterAccess {
     return this.changes!.change(command)
   }
 
+  /** @internal */
+  async whenShardsKnow(): Promise<void> {
+    await this.fleet?.whenApplied(this.image().version)
+  }
+
   private async propose(command: MetadataCommand): Promise<CommandValue> {
     const { value, version } = await this.running().propose(command)
     await Promise.all([this.fleet?.whenApplied(version), this.member?.spread(version)])

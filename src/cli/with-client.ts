@@ -2,6 +2,7 @@
  * Runs a command with a client, and makes its errors more helpful with what the client knows.
  * Runs on: main. Touches: the client.
  */
+import { missingText } from '#core/client/missing-partitions.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { nearestOf } from '#core/base/errors/nearest.js'
 import { checkTopicName } from '#core/cluster/metadata/topic-name.js'
@@ -104,5 +105,13 @@ function noTopic(invocation: Invocation, name: string, names: readonly string[])
   const create = `${invocation.typed} topic create ${quoted(name)}`
   return new StreamBusError('UNKNOWN_TOPIC_OR_PARTITION', `there is no topic "${name}"`, {
     remedy: nearest === undefined ? `Create it: ${create}` : `Did you mean "${nearest}"? Or create it: ${create}`,
+  })
+}
+
+/** Ends a command that has printed a partial description, so that a script doesn't take it for the whole. */
+export function requireAllPartitions(missing: Parameters<typeof missingText>[0]): void {
+  if (missing.length === 0) return
+  throw new StreamBusError('NOT_LEADER_OR_FOLLOWER', `the figures are incomplete: ${missingText(missing)}`, {
+    remedy: '`streambus cluster status` shows which brokers are down.',
   })
 }

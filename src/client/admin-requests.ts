@@ -28,9 +28,18 @@ import {
   writeDescribeTopicRequest,
   writeManageClusterRequest,
 } from '#core/wire/protocol/codecs.generated.js'
+import { partialProtocolVersion } from '#core/wire/protocol/protocol-version.js'
+import { missingOfTopic } from '#core/client/missing-partitions.js'
 import type { OptionNames } from './check-options.js'
 import type { Call, CallOptions, Connection } from './connection.js'
-import type { BrokerConfigChanges, NewTopic, OffsetAnswer, OffsetSpec, TopicDescription } from './admin-types.js'
+import type {
+  DescribeOptions,
+  BrokerConfigChanges,
+  NewTopic,
+  OffsetAnswer,
+  OffsetSpec,
+  TopicDescription,
+} from './admin-types.js'
 import { timestampOf } from './start-point.js'
 import { configEntriesOf, type TopicConfigs } from './topic-configs.js'
 import { listOffsetsCall, metadataCall, type Topics, unknownPartition, unknownTopic } from './topics.js'
@@ -103,19 +112,26 @@ export class AdminRequests {
     return brokers
   }
 
-  async describeTopic(name: string, options: CallOptions): Promise<TopicDescription> {
+  async describeTopic(name: string, options: DescribeOptions): Promise<TopicDescription> {
+    const { connection } = this
+    connection.checkOptions('describeTopic()', options, { signal: 1, partial: 1 })
+    const { partial, signal } = options
     const answer = await this.forTopic(
       name,
       {
-        api: Api.DescribeTopic,
+        // Chosen for each attempt, because the connection may move to a broker that would close it at this message.
+        get api() {
+          const isKnown = connection.hello!.protocolVersion >= partialProtocolVersion
+          return partial && isKnown ? Api.PartialDescribeTopic : Api.DescribeTopic
+        },
         write: (writer) => writeDescribeTopicRequest(writer, { name }),
         read: readDescribeTopicResponse,
         isRepeatable: true,
       },
-      options,
+      { signal },
     )
     const configs = Object.fromEntries(answer.configs.map((entry) => [entry.name, entry.value]))
-    return { ...answer, configs }
+    return { ...answer, configs, missingPartitions: missingOfTopic(answer.partitions) }
   }
 
   async deleteTopic(name: string, options: CallOptions): Promise<void> {

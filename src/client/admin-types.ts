@@ -2,6 +2,7 @@
  * What the calls of Admin take and return.
  * Runs on: main thread of clients, browsers. Touches: nothing (types only).
  */
+import type { CallOptions } from './connection.js'
 import type { PartitionDetail } from '#core/wire/protocol/codecs.generated.js'
 import type { TimeAgo } from './start-point.js'
 import type { TopicConfigs } from './topic-configs.js'
@@ -19,6 +20,12 @@ export interface NewTopic {
   readonly ifNotExists?: boolean | undefined
 }
 
+/** The options of `describeTopic` and `describeGroup`. */
+export interface DescribeOptions extends CallOptions {
+  /** Resolve even if some partitions can't be reached, and list those in `missingPartitions`. Default false. */
+  readonly partial?: boolean | undefined
+}
+
 /** The result of `describeTopic`. */
 export interface TopicDescription {
   readonly name: string
@@ -26,6 +33,8 @@ export interface TopicDescription {
   /** All configuration entries, including the defaults. */
   readonly configs: Readonly<Record<string, string>>
   readonly partitions: readonly PartitionDetail[]
+  /** The partitions that can't be reached, whose offsets and sizes are -1. Always empty without `partial`. */
+  readonly missingPartitions: readonly number[]
 }
 
 /**

@@ -10,7 +10,14 @@ import type {
   TopicInfo,
 } from '#core/wire/protocol/codecs.generated.js'
 import type { AdminRequests } from './admin-requests.js'
-import type { BrokerConfigChanges, NewTopic, OffsetAnswer, OffsetSpec, TopicDescription } from './admin-types.js'
+import type {
+  DescribeOptions,
+  BrokerConfigChanges,
+  NewTopic,
+  OffsetAnswer,
+  OffsetSpec,
+  TopicDescription,
+} from './admin-types.js'
 import type { CallOptions, Connection } from './connection.js'
 import type {
   GroupDescription,
@@ -81,7 +88,7 @@ export class Admin {
   }
 
   /** Returns the configuration of a topic, and the offsets and size of each partition. */
-  async describeTopic(name: string, options: CallOptions = {}): Promise<TopicDescription> {
+  async describeTopic(name: string, options: DescribeOptions = {}): Promise<TopicDescription> {
     return await (await this.requests()).describeTopic(name, options)
   }
 
@@ -186,7 +193,7 @@ export class Admin {
   }
 
   /** Returns the members of a group and its progress in each partition. */
-  async describeGroup(group: string, options: CallOptions = {}): Promise<GroupDescription> {
+  async describeGroup(group: string, options: DescribeOptions = {}): Promise<GroupDescription> {
     return (await this.groups()).describe(group, options)
   }
 

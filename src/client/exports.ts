@@ -18,7 +18,14 @@ export type {
 } from '#core/wire/protocol/codecs.generated.js'
 export type { FailedAt } from './batch-reader.js'
 export { Admin } from './admin.js'
-export type { BrokerConfigChanges, NewTopic, OffsetAnswer, OffsetSpec, TopicDescription } from './admin-types.js'
+export type {
+  DescribeOptions,
+  BrokerConfigChanges,
+  NewTopic,
+  OffsetAnswer,
+  OffsetSpec,
+  TopicDescription,
+} from './admin-types.js'
 export { Client, type CloseOptions, type ConnectOptions } from './client.js'
 export { bytes, type Codec, float64, int32, int64, json, type JsonOptions, nullable, string } from './codecs.js'
 export type { CallOptions, ConnectionState } from './connection.js'

@@ -3,6 +3,7 @@
  * Runs on: main thread of clients, browsers. Touches: nothing.
  */
 import type { PartitionLag } from '#core/wire/protocol/codecs.generated.js'
+import type { DescribeOptions } from './admin-types.js'
 import type { CallOptions } from './connection.js'
 import type { TopicPartition } from './consumer-options.js'
 
@@ -46,19 +47,23 @@ export interface GroupDescription {
   readonly members: readonly GroupMemberDescription[]
   /** Ordered by topic and partition. */
   readonly partitions: readonly GroupPartitionDescription[]
-  /** How many records the group has not finished. */
+  /** How many records the group has not finished. -1 while partitions are missing. */
   readonly lagRecords: number
-  /** The age of the oldest unfinished record. */
+  /** The age of the oldest unfinished record. -1 while partitions are missing. */
   readonly lagMs: number
+  /** The partitions that can't be reached, whose lag is -1. Always empty without `partial`. */
+  readonly missingPartitions: readonly TopicPartition[]
 }
 
 /** What `watchLag` yields. */
 export interface GroupLag {
   readonly timeMs: number
-  /** How many records the group has not finished. */
+  /** How many records the group has not finished. -1 while partitions are missing. */
   readonly lagRecords: number
-  /** The age of the oldest unfinished record. */
+  /** The age of the oldest unfinished record. -1 while partitions are missing. */
   readonly lagMs: number
+  /** The partitions that can't be reached, whose lag is -1. Always empty without `partial`. */
+  readonly missingPartitions: readonly TopicPartition[]
   /** The trend of the lag, or undefined if it is not known yet. */
   readonly direction: 'falling' | 'growing' | 'steady' | undefined
   /** While the lag is falling, the estimated time until it reaches zero at the current rate. */
@@ -70,7 +75,7 @@ export interface GroupLag {
 }
 
 /** The options of `watchLag`. */
-export interface WatchLagOptions extends CallOptions {
+export interface WatchLagOptions extends DescribeOptions {
   /** The time between two samples. Default 1000. */
   readonly intervalMs?: number | undefined
 }

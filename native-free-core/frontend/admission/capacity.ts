@@ -52,6 +52,7 @@ const servedWhileStopping = new Set<ApiName>([
   'ListKeys',
   'ListOffsets',
   'ListPartitions',
+  'PartialDescribeTopic',
   'PutKey',
 ])
 

@@ -144,6 +144,10 @@ export class Forwarding implements Forwarder {
     return this.routes.brokerFor(partitionId, 'leader') === this.routes.self
   }
 
+  reaches(partitionId: number): boolean {
+    return this.routes.brokerFor(partitionId, 'newest') !== nobody
+  }
+
   obstacleOf(partitionId: number): string | undefined {
     const image = this.services.context.cluster.image()
     const partition = image.partitionById(partitionId)?.partition

@@ -193,7 +193,7 @@ function shardKeyOf({ context }: FrontEndServices, partitionId: number): number 
 
 async function askIfReachable(services: FrontEndServices, some: readonly Progress[]): Promise<Standing[]> {
   const unknown = (): Standing[] => some.map(() => unreachable)
-  if (services.context.router.forwarder?.obstacleOf(some[0]!.partitionId) !== undefined) return unknown()
+  if (services.context.router.forwarder?.reaches(some[0]!.partitionId) === false) return unknown()
   // One shard's failure must not hide the partitions of the others.
   return askUnread(services, some).catch(unknown)
 }

@@ -2,10 +2,15 @@
  * Messages that create, change, delete and describe a topic.
  * Runs on: front-end threads. Touches: metadata through ClusterAccess, the rings through FrontEndServices.
  */
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { missingOfTopic } from '#core/client/missing-partitions.js'
 import * as codecs from '#core/wire/protocol/codecs.generated.js'
 import { configs, configsOf, integer, optional, topic } from '../requests/json-rules.js'
 import { recordOf } from '../requests/operation-texts.js'
 import { partitionInfosOf } from '../requests/partition-leaders.js'
+import type { FrontEndServices } from '../front-end-services.js'
+import type { Sender } from '../shards/sender.js'
+import type { PartitionState } from '../shards/shard-queries.js'
 import { type Operation, writeNothing } from './operation.js'
 
 type Nothing = Record<string, never>
@@ -84,33 +89,59 @@ export const addPartitions: Operation<codecs.AddPartitionsRequest, Nothing> = {
   },
 }
 
-export const describeTopic: Operation<codecs.DescribeTopicRequest, codecs.DescribeTopicResponse> = {
-  name: 'DescribeTopic',
-  read: codecs.readDescribeTopicRequest,
-  write: codecs.writeDescribeTopicResponse,
-  json: {
-    rules: { topic },
-    read: (fields) => ({ name: fields['topic'] as string }),
-    write: ({ name, topicId, configs: entries, partitions }) => ({
-      topic: name,
-      topicId,
-      configs: recordOf(entries),
-      partitions,
-    }),
-  },
-  async run(services, caller, request) {
-    const found = services.topicNamed(caller, request.name)
-    const { name, topicId } = found
-    const partitions = partitionInfosOf(services.context.cluster, found)
-    services.admission.capacity.enforce(caller, 'DescribeTopic')
-    const details = partitions.map(async ({ partition, partitionId, leader }): Promise<codecs.PartitionDetail> => {
-      const shard = services.context.router.shardNumberOf(partitionId)
-      const state = await services.questions.of(caller).describe(partitionId)
-      const { logStartOffset, highWatermark, sizeBytes, segmentCount } = state
-      return { partition, partitionId, leader, logStartOffset, highWatermark, sizeBytes, segmentCount, shard }
-    })
-    const settings = services.admission.rights.visibleConfigs(caller, found)
-    const entries = Object.entries(settings).map(([key, value]) => ({ name: key, value }))
-    return { name, topicId, configs: entries, partitions: await Promise.all(details) }
-  },
+type Describe = Operation<codecs.DescribeTopicRequest, codecs.DescribeTopicResponse>
+type State = Omit<PartitionState, 'lastStableOffset'>
+
+const unknown: State = { logStartOffset: -1, highWatermark: -1, sizeBytes: -1, segmentCount: -1 }
+
+function describing(
+  operation: 'DescribeTopic' | 'PartialDescribeTopic',
+  stateOf: (services: FrontEndServices, caller: Sender, partitionId: number) => Promise<State>,
+): Describe {
+  return {
+    name: operation,
+    read: codecs.readDescribeTopicRequest,
+    write: codecs.writeDescribeTopicResponse,
+    json: {
+      rules: { topic },
+      read: (fields) => ({ name: fields['topic'] as string }),
+      write: ({ name, topicId, configs: entries, partitions }) => ({
+        topic: name,
+        topicId,
+        configs: recordOf(entries),
+        partitions,
+        ...(operation === 'PartialDescribeTopic' && { missingPartitions: missingOfTopic(partitions) }),
+      }),
+    },
+    async run(services, caller, request) {
+      const found = services.topicNamed(caller, request.name)
+      const { name, topicId } = found
+      const partitions = partitionInfosOf(services.context.cluster, found)
+      services.admission.capacity.enforce(caller, operation)
+      const details = partitions.map(async ({ partition, partitionId, leader }): Promise<codecs.PartitionDetail> => {
+        const shard = services.context.router.shardNumberOf(partitionId)
+        const { logStartOffset, highWatermark, sizeBytes, segmentCount } = await stateOf(services, caller, partitionId)
+        return { partition, partitionId, leader, logStartOffset, highWatermark, sizeBytes, segmentCount, shard }
+      })
+      const settings = services.admission.rights.visibleConfigs(caller, found)
+      const entries = Object.entries(settings).map(([key, value]) => ({ name: key, value }))
+      return { name, topicId, configs: entries, partitions: await Promise.all(details) }
+    },
+  }
 }
+
+/** Fails unless every partition answers, because its callers add up the figures or start to read at them. */
+export const describeTopic = describing('DescribeTopic', ({ questions }, caller, partitionId) =>
+  questions.of(caller).describe(partitionId),
+)
+
+export const partialDescribeTopic = describing('PartialDescribeTopic', async (services, caller, partitionId) => {
+  if (services.context.router.forwarder?.reaches(partitionId) === false) return unknown
+  try {
+    return await services.questions.of(caller).describe(partitionId)
+  } catch (error) {
+    // These concern the whole request.
+    if (['UNKNOWN_TOPIC_ID', 'THROTTLING_QUOTA_EXCEEDED'].includes(StreamBusError.from(error).name)) throw error
+    return unknown
+  }
+})

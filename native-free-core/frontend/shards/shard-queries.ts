@@ -2,6 +2,7 @@
  * Queries that a shard answers with a few numbers: a partition's state, and offsets.
  * Runs on: front-end threads. Touches: the rings through proxies.
  */
+import { errorTable } from '#core/base/errors/error-table.js'
 import type { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { TimestampOffset } from '#core/storage/log/time-in-batch.js'
 import {
@@ -16,7 +17,7 @@ import { latestStable } from '#core/storage/transactions/committed-reads.js'
 import { hasTransactions } from '#core/cluster/metadata/feature-level.js'
 import type { ListOffsetsResponse } from '#core/wire/protocol/codecs.generated.js'
 import type { RingConsumer } from '#core/threads/ring/ring.js'
-import type { TopicAccess } from '../cluster-access.js'
+import type { ClusterAccess } from '../cluster-access.js'
 import type { Router } from '../router.js'
 import { brokerSender, type Sender } from './sender.js'
 
@@ -31,7 +32,7 @@ export interface PartitionState {
 
 interface ShardQueryContext {
   readonly router: Router
-  readonly cluster?: Pick<TopicAccess, 'image'>
+  readonly cluster?: Pick<ClusterAccess, 'image' | 'whenShardsKnow'>
   readonly config: { readonly maxInFlightBytes: number }
 }
 
@@ -145,16 +146,26 @@ export class ShardQueries {
         return read(reply, 0)
       })
     }
-    const { proxy } = this.context.router.shardFor(partitionId)
+    const { router, cluster, config } = this.context
+    const { proxy } = router.shardFor(partitionId)
     return new Promise((resolve, reject) => {
+      let whenKnown = cluster?.whenShardsKnow
+      const send = (): void => {
+        const handler = { sender: this.sender, onReply }
+        const id = proxy.request(type, partitionId, bodyBytes, replyBytes, handler, false, fill)
+        if (id < 0) reject(this.errors.throttled('maxInFlightBytes', config.maxInFlightBytes))
+        else proxy.flush()
+      }
       const onReply = ({ view, bodyPosition }: RingConsumer): void => {
         const code = view.getInt32(bodyPosition + errorCodeAt, true)
-        if (code === 0) resolve(read(view, bodyPosition))
-        else reject(this.errors.errorOf(code, partitionId))
+        if (code === 0) return resolve(read(view, bodyPosition))
+        // A shard learns of a new partition after main does.
+        const mayBeNew = code === errorTable.UNKNOWN_TOPIC_ID.code && cluster?.image().partitionById(partitionId)
+        if (!mayBeNew || whenKnown === undefined) return reject(this.errors.errorOf(code, partitionId))
+        whenKnown.call(cluster).then(send).catch(reject)
+        whenKnown = undefined
       }
-      const id = proxy.request(type, partitionId, bodyBytes, replyBytes, { sender: this.sender, onReply }, false, fill)
-      if (id < 0) reject(this.errors.throttled('maxInFlightBytes', this.context.config.maxInFlightBytes))
-      else proxy.flush()
+      send()
     })
   }
 }

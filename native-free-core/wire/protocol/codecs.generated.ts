@@ -3356,6 +3356,52 @@ export function readListPartitionsResponse(reader: ByteReader): ListPartitionsRe
   }
 }
 
+/** Like DescribeTopic, but also answers while some partitions can't be reached. */
+export interface PartialDescribeTopicRequest {
+  /** The topic's name. */
+  readonly name: string
+}
+
+export function writePartialDescribeTopicRequest(writer: ByteWriter, value: PartialDescribeTopicRequest): void {
+  writer.string(value.name)
+}
+
+export function readPartialDescribeTopicRequest(reader: ByteReader): PartialDescribeTopicRequest {
+  return {
+    name: reader.string(),
+  }
+}
+
+/** The answer to PartialDescribeTopic. */
+export interface PartialDescribeTopicResponse {
+  /** The topic's name. */
+  readonly name: string
+  /** The topic's id. */
+  readonly topicId: Uuid
+  /** The whole configuration, defaults included. */
+  readonly configs: readonly ConfigEntry[]
+  /** All partitions, ordered by number. For one that can't be reached, logStartOffset, highWatermark, sizeBytes and segmentCount are -1. */
+  readonly partitions: readonly PartitionDetail[]
+}
+
+export function writePartialDescribeTopicResponse(writer: ByteWriter, value: PartialDescribeTopicResponse): void {
+  writer.string(value.name)
+  writer.uuid(value.topicId)
+  writer.count(value.configs.length)
+  for (const item of value.configs) writeConfigEntry(writer, item)
+  writer.count(value.partitions.length)
+  for (const item of value.partitions) writePartitionDetail(writer, item)
+}
+
+export function readPartialDescribeTopicResponse(reader: ByteReader): PartialDescribeTopicResponse {
+  return {
+    name: reader.string(),
+    topicId: reader.uuid(),
+    configs: readArray(reader, () => readConfigEntry(reader)),
+    partitions: readArray(reader, () => readPartitionDetail(reader)),
+  }
+}
+
 /** Like GroupLag, but does not wait for partitions that can't be reached. */
 export interface PartialGroupLagRequest {
   /** The group's name. */
@@ -4770,6 +4816,7 @@ export const Api = {
   FindConnections: 92,
   DescribeCopies: 90,
   ListPartitions: 91,
+  PartialDescribeTopic: 96,
   PartialGroupLag: 94,
   GetGroupHistory: 93,
   DescribeConnection: 45,
@@ -4862,6 +4909,7 @@ export const codecs = {
   FindConnections: { request: { write: writeFindConnectionsRequest, read: readFindConnectionsRequest }, response: { write: writeFindConnectionsResponse, read: readFindConnectionsResponse } },
   DescribeCopies: { request: { write: writeDescribeCopiesRequest, read: readDescribeCopiesRequest }, response: { write: writeDescribeCopiesResponse, read: readDescribeCopiesResponse } },
   ListPartitions: { request: { write: writeListPartitionsRequest, read: readListPartitionsRequest }, response: { write: writeListPartitionsResponse, read: readListPartitionsResponse } },
+  PartialDescribeTopic: { request: { write: writePartialDescribeTopicRequest, read: readPartialDescribeTopicRequest }, response: { write: writePartialDescribeTopicResponse, read: readPartialDescribeTopicResponse } },
   PartialGroupLag: { request: { write: writePartialGroupLagRequest, read: readPartialGroupLagRequest }, response: { write: writePartialGroupLagResponse, read: readPartialGroupLagResponse } },
   GetGroupHistory: { request: { write: writeGetGroupHistoryRequest, read: readGetGroupHistoryRequest }, response: { write: writeGetGroupHistoryResponse, read: readGetGroupHistoryResponse } },
   DescribeConnection: { request: { write: writeDescribeConnectionRequest, read: readDescribeConnectionRequest }, response: { write: writeDescribeConnectionResponse, read: readDescribeConnectionResponse } },

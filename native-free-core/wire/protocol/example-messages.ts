@@ -373,6 +373,10 @@ export const exampleMessages: Examples = {
       ],
     },
   },
+  PartialDescribeTopic: {
+    request: { name: 'orders' },
+    response: { name: 'orders', topicId, configs: [], partitions: [] },
+  },
   PartialGroupLag: { request: { group: 'shop' }, response: { partitions: [] } },
   GetGroupHistory: {
     request: { group: 'shop' },

@@ -1038,6 +1038,19 @@ export const messageRows: Readonly<Record<string, MessageRow>> = {
     ],
     errors: ['UNKNOWN_TOPIC_OR_PARTITION', 'THROTTLING_QUOTA_EXCEEDED'],
   },
+  PartialDescribeTopic: {
+    api: 96, kind: 'request', since: 6, operation: 'describe', resource: 'topic',
+    about: 'Like DescribeTopic, but also answers while some partitions can\'t be reached.',
+    fields: [topicName],
+    response: [
+      topicName,
+      field('topicId', 'uuid', 'The topic\'s id.'),
+      field('configs', 'ConfigEntry[]', 'The whole configuration, defaults included.'),
+      field('partitions', 'PartitionDetail[]', 'All partitions, ordered by number. For one that can\'t be reached, '
+        + 'logStartOffset, highWatermark, sizeBytes and segmentCount are -1.'),
+    ],
+    errors: ['UNKNOWN_TOPIC_OR_PARTITION', 'UNKNOWN_TOPIC_ID', 'THROTTLING_QUOTA_EXCEEDED'],
+  },
   PartialGroupLag: {
     api: 94, kind: 'request', since: 3, operation: 'describe', resource: 'group',
     about: 'Like GroupLag, but does not wait for partitions that can\'t be reached.',

@@ -152,7 +152,7 @@ impl Admin {
 
     /// Returns the settings and partitions of a topic.
     pub async fn describe_topic(&self, name: &str) -> Result<Topic> {
-        let topic = self.0.call(proto::DescribeTopicRequest { name: name.into() }).await?;
+        let topic = self.0.call(proto::DescribeTopicRequest { name: name.into(), partial: false }).await?;
         let partitions = topic.partitions.into_iter().map(|partition| Partition {
             start_offset: partition.start_offset,
             end_offset: partition.end_offset,
@@ -173,7 +173,7 @@ impl Admin {
 
     /// Returns the members and the lag of a group.
     pub async fn describe_group(&self, name: &str) -> Result<Group> {
-        let group = self.0.call(proto::DescribeGroupRequest { name: name.into() }).await?;
+        let group = self.0.call(proto::DescribeGroupRequest { name: name.into(), partial: false }).await?;
         let partitions = group.partitions.into_iter().map(|lag| Lag {
             topic: lag.topic,
             partition: lag.partition,

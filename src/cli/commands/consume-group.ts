@@ -104,7 +104,7 @@ async function noticeIfPlaced(
   // A group that does not exist yet has no positions.
   const described = await client
     .admin()
-    .describeGroup(group)
+    .describeGroup(group, { partial: true })
     .catch(() => undefined)
   const isPlaced = described?.partitions.some((one) => one.committedOffset >= 0 && topics.includes(one.topic)) ?? false
   if (!isPlaced) return

@@ -299,7 +299,7 @@ async function warnIfUnread(invocation: Invocation, client: Client, topic: strin
   if (queue !== undefined) return
   const members = await client
     .admin()
-    .describeGroup(group)
+    .describeGroup(group, { partial: true })
     .then((described) => described.members)
     .catch(() => [])
   if (members.some(({ partitions }) => partitions.some((one) => one.topic === topic))) return

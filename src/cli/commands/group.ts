@@ -2,7 +2,6 @@
  * `group list | describe | reset-offsets | delete | delete-offsets`.
  * Runs on: main. Touches: the client, stdout; asks on a terminal before a position is moved or deleted.
  */
-import { lagSentence } from '#core/client/lag-track.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { aliasOf } from '#core/base/text/name-alias.js'
 import { jsonText, visibleInLine } from '#core/base/text/safe-text.js'
@@ -11,15 +10,22 @@ import { deadLetterTopicsOf } from '#src/client/processing/dead-letter-reader.js
 import { quoted } from '../command-line.js'
 import { canAsk, confirm } from '../confirm.js'
 import type { Invocation } from '../environment.js'
-import { behindText, groupLines, toTheRight } from '../groups/group-lines.js'
-import { explained, groupNamed, groupRows, requireGroup, standbyAdvice } from '../groups/group-requests.js'
+import { behindText, groupLines, recordsText, sentenceOf, toTheRight } from '../groups/group-lines.js'
+import {
+  explained,
+  type GroupRow,
+  groupNamed,
+  groupRows,
+  requireGroup,
+  standbyAdvice,
+} from '../groups/group-requests.js'
 import { type GroupView, sampleGroup, groupSamples, showGroup } from '../groups/group-watch.js'
 import { countOf, notice, onInterrupt, printJson, printLine, printOutcome, printTable, printStderr } from '../output.js'
 import { coloursFor } from '#src/terminal/colours.js'
 import { endBySignal } from '#src/terminal/live-view.js'
 import { countText } from '#core/base/text/quantities.js'
 import { Terminal } from '#src/terminal/terminal.js'
-import { requireTopic, withClient, withSuggestion } from '../with-client.js'
+import { requireAllPartitions, requireTopic, withClient, withSuggestion } from '../with-client.js'
 
 const maxRows = 200
 
@@ -27,6 +33,12 @@ export async function listGroups(invocation: Invocation, prefix: string): Promis
   const [rows, advice] = await withClient(invocation, (client) =>
     Promise.all([groupRows(client, prefix), standbyAdvice(client)]),
   )
+  printGroups(invocation, prefix, rows, advice)
+  const missing = rows.flatMap(({ missingPartitions = [] }) => missingPartitions)
+  requireAllPartitions([...new Map(missing.map((one) => [`${one.topic} ${one.partition}`, one])).values()])
+}
+
+function printGroups(invocation: Invocation, prefix: string, rows: GroupRow[], advice: string | undefined): void {
   if (invocation.isJson) return printJson(rows)
   if (advice !== undefined) printStderr(advice)
   if (advice !== undefined && rows.length === 0) return
@@ -42,7 +54,7 @@ export async function listGroups(invocation: Invocation, prefix: string): Promis
   )
   const records = toTheRight(
     'RECORDS',
-    rows.map(({ lagRecords }) => (lagRecords === undefined ? '-' : countText(lagRecords))),
+    rows.map(({ lagRecords }) => recordsText(lagRecords)),
   )
   printTable(
     ['GROUP', 'MEMBERS', 'BEHIND'.padStart(behind[0]!.length), 'RECORDS'.padStart(records[0]!.length)],
@@ -60,10 +72,10 @@ export async function describeGroup(invocation: Invocation, given: string, { wat
     const name = await groupNamed(client, given)
     if (watch !== true) {
       const view = await explained(client, name, sampleGroup(client, name))
-      if (invocation.isJson) return printJson(documentOf(view))
       const look = { colours: coloursFor(process.stdout), columns: columnsOf(), maxRows, typed }
-      for (const line of groupLines(view.group, view.track, look)) printLine(line)
-      return
+      if (invocation.isJson) printJson(documentOf(view))
+      else for (const line of groupLines(view.group, view.track, look)) printLine(line)
+      return requireAllPartitions(view.group.missingPartitions)
     }
     if (invocation.isJson || !Terminal.isThere()) {
       return explained(
@@ -100,9 +112,10 @@ async function printSamples(
 
 /** docs/using/cli.md describes the fields. */
 function documentOf({ group, track }: GroupView) {
-  const { direction, caughtUpInMs } = track.trend ?? {}
-  const { text } = lagSentence(track, group.members.length > 0)
-  const time = new Date(track.last!.timeMs).toISOString()
+  const isWhole = group.missingPartitions.length === 0
+  const { direction, caughtUpInMs } = (isWhole ? track.trend : undefined) ?? {}
+  const { text } = sentenceOf(group, track)
+  const time = new Date(isWhole ? track.last!.timeMs : Date.now()).toISOString()
   const rounded = caughtUpInMs === undefined ? null : Math.round(caughtUpInMs)
   return { time, text, direction: direction ?? null, caughtUpInMs: rounded, ...group }
 }
@@ -150,7 +163,7 @@ export async function resetOffsets(invocation: Invocation, given: string, option
  * topics.
  */
 async function topicsToMove(invocation: Invocation, client: Client, group: string): Promise<(string | undefined)[]> {
-  const { partitions } = await explained(client, group, client.admin().describeGroup(group))
+  const { partitions } = await explained(client, group, client.admin().describeGroup(group, { partial: true }))
   const topics = [...new Set(partitions.map(({ topic }) => topic))]
   const letters = await deadLetterTopicsOf(client, topics)
   for (const name of letters) {
@@ -205,7 +218,7 @@ export async function deleteGroup(invocation: Invocation, given: string, { yes }
   await withClient(invocation, async (client) => {
     const group = await groupNamed(client, given)
     if (canAsk() && yes !== true) {
-      await explained(client, group, client.admin().describeGroup(group))
+      await explained(client, group, client.admin().describeGroup(group, { partial: true }))
       await confirm(`delete group ${aliasOf(group)} and its positions? The records stay.`)
     }
     await explained(client, group, client.admin().deleteGroup(group))
@@ -227,7 +240,7 @@ export async function deleteOffsets(
   const which = partitions === undefined ? topic : `partition ${partitions.join(', ')} of ${topic}`
   await withClient(invocation, async (client) => {
     const group = await groupNamed(client, given)
-    const described = await explained(client, group, client.admin().describeGroup(group))
+    const described = await explained(client, group, client.admin().describeGroup(group, { partial: true }))
     if (!described.partitions.some((one) => one.topic === topic)) {
       await requireTopic(invocation, client, topic)
       throw new StreamBusError('USAGE', `group ${aliasOf(group)} has no positions in ${topic}`, {

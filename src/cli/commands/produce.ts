@@ -258,7 +258,7 @@ async function encoderFor(
 
 async function validationOf(client: Client, topic: string): Promise<string> {
   try {
-    return (await client.admin().describeTopic(topic)).configs['schema.validation'] ?? 'none'
+    return (await client.admin().describeTopic(topic, { partial: true })).configs['schema.validation'] ?? 'none'
   } catch (error) {
     // A token may have the right to write without the right to see settings.
     if (StreamBusError.from(error).name === 'TOPIC_AUTHORIZATION_FAILED') return 'none'

@@ -34,7 +34,7 @@ import {
   printStderr,
 } from '../output.js'
 import { bytesText, countText } from '#core/base/text/quantities.js'
-import { withClient, withSuggestion } from '../with-client.js'
+import { requireAllPartitions, withClient, withSuggestion } from '../with-client.js'
 
 type Entries = Readonly<Record<string, string>>
 
@@ -123,9 +123,18 @@ export async function listTopics(invocation: Invocation, { internal = false }: L
 
 export async function describeTopic(invocation: Invocation, name: string): Promise<void> {
   const { topic, copies } = await withClient(invocation, async (client) => ({
-    topic: await withSuggestion(invocation, client, name, client.admin().describeTopic(name)),
+    topic: await withSuggestion(invocation, client, name, client.admin().describeTopic(name, { partial: true })),
     copies: await copiesOf(client, name),
   }))
+  printTopic(invocation, topic, copies)
+  requireAllPartitions(topic.missingPartitions.map((partition) => ({ topic: name, partition })))
+}
+
+function printTopic(
+  invocation: Invocation,
+  topic: TopicDescription,
+  copies: Awaited<ReturnType<typeof copiesOf>>,
+): void {
   const partitions = topic.partitions.map((one) => {
     const { replicas, isr } = copies[one.partition] ?? { replicas: [], isr: [] }
     return { ...one, replicas, isr }
@@ -133,13 +142,19 @@ export async function describeTopic(invocation: Invocation, name: string): Promi
   const hasCopies = partitions.some(({ replicas }) => replicas.length > 1)
   if (invocation.isJson) return printJson({ ...topic, partitions, topicId: uuidToBase64(topic.topicId) })
   const isTiered = topic.configs['remote.storage.enable'] === 'true'
-  const size = bytesText(topic.partitions.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0))
+  const known = { ...topic, partitions: topic.partitions.filter(({ highWatermark }) => highWatermark >= 0) }
+  const count = known.partitions.length
+  const part = count < partitions.length ? ` in ${count} of ${partitions.length} partitions` : ''
+  const size = bytesText(known.partitions.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0)) + part
   printFacts([
     ['topic', topic.name],
     ['id', uuidToBase64(topic.topicId)],
     ['partitions', topic.partitions.length],
-    ['records', `${mayHaveGaps(topic) ? 'up to ' : ''}${countText(recordCountOf(topic))}`],
-    ['size', isTiered ? `${size} on local disks; the archive has any older records` : size],
+    [
+      'records',
+      count === 0 ? 'unknown' : `${mayHaveGaps(known) ? 'up to ' : ''}${countText(recordCountOf(known))}${part}`,
+    ],
+    ['size', count === 0 ? 'unknown' : isTiered ? `${size} on local disks; the archive has any older records` : size],
   ])
   printLine('')
   const heads = [
@@ -156,10 +171,9 @@ export async function describeTopic(invocation: Invocation, name: string): Promi
     one.partition,
     one.leader < 0 ? 'none' : one.leader,
     ...(hasCopies ? [idsText(one.replicas), idsText(one.isr)] : []),
-    countText(one.logStartOffset),
-    countText(one.highWatermark),
-    bytesText(one.sizeBytes),
-    one.segmentCount,
+    ...(one.highWatermark < 0
+      ? ['?', '?', '?', '?']
+      : [countText(one.logStartOffset), countText(one.highWatermark), bytesText(one.sizeBytes), one.segmentCount]),
     one.shard,
   ])
   printTable(heads, rows, { isAllNumbers: true })
@@ -218,7 +232,11 @@ export async function alterTopic(
     if (hasEntries) await withSuggestion(invocation, client, name, admin.alterTopicConfig(name, entries))
     // The change is already made, so a failure to describe the topic only loses the warning.
     if (concernsKeys)
-      warnOfRetention(invocation, name, (await admin.describeTopic(name).catch(() => undefined))?.configs ?? {})
+      warnOfRetention(
+        invocation,
+        name,
+        (await admin.describeTopic(name, { partial: true }).catch(() => undefined))?.configs ?? {},
+      )
     if (partitions === undefined) return
     await withSuggestion(invocation, client, name, admin.addPartitions(name, { partitions }))
   })
@@ -239,10 +257,16 @@ export async function deleteTopic(invocation: Invocation, name: string, { yes }:
     const found = await backupOf(client, name).catch(() => 'unknown' as const)
     if (typeof found === 'object' && found.gap !== undefined) notice(invocation, warningOf(name, found))
     if (canAsk() && !yes) {
-      const topic = await withSuggestion(invocation, client, name, client.admin().describeTopic(name))
+      const topic = await withSuggestion(
+        invocation,
+        client,
+        name,
+        client.admin().describeTopic(name, { partial: true }),
+      )
+      const records = topic.missingPartitions.length > 0 ? 'records' : countOf(recordCountOf(topic), 'record')
       if (found === 'off') notice(invocation, 'warning: backups are off, so this is for good')
       const ending = typeof found === 'object' && found.gap !== undefined ? ' for good' : ''
-      await confirm(`delete topic ${name} and its ${countOf(recordCountOf(topic), 'record')}${ending}?`)
+      await confirm(`delete topic ${name} and its ${records}${ending}?`)
     }
     await withSuggestion(invocation, client, name, client.admin().deleteTopic(name))
     return found

@@ -3,6 +3,7 @@
  * Runs on: main. Touches: nothing.
  */
 import { type LagSentence, lagSentence, type LagTrack, plainWords } from '#core/client/lag-track.js'
+import { missingText } from '#core/client/missing-partitions.js'
 import { memberTag } from '#core/client/member-tag.js'
 import { aliasOf } from '#core/base/text/name-alias.js'
 import type { GroupDescription, GroupMemberDescription, GroupPartitionDescription } from '#src/client/index.js'
@@ -42,10 +43,16 @@ export function groupLines(group: GroupDescription, track: LagTrack, look: Group
   ]
 }
 
+export function sentenceOf({ members, missingPartitions }: GroupDescription, track: LagTrack): LagSentence {
+  if (missingPartitions.length === 0) return lagSentence(track, members.length > 0)
+  return { tone: 'warn', text: `lag unknown: ${missingText(missingPartitions)}` }
+}
+
 /** A stopped partition may have no lag: its record is new, or retention has deleted what waited. */
-function headline({ members, partitions }: GroupDescription, track: LagTrack): LagSentence {
+function headline(group: GroupDescription, track: LagTrack): LagSentence {
+  const { members, partitions } = group
   const isRead = members.length > 0
-  const sentence = lagSentence(track, isRead)
+  const sentence = sentenceOf(group, track)
   const count = partitions.filter((one) => one.stopped !== undefined).length
   if (count === 0 || !isRead || sentence.tone !== 'calm') return sentence
   return { tone: 'warn', text: `${countText(count)} ${count === 1 ? 'partition has' : 'partitions have'} stopped` }
@@ -104,9 +111,15 @@ function remedyLines(group: string, stopped: GroupPartitionDescription, typed: s
 /** Formats a lag such as `12 s`, or `0` if no records are waiting. */
 export function behindText(lagMs: number | undefined, lagRecords: number | undefined): string {
   if (lagMs === undefined || lagRecords === undefined) return '-'
-  if (lagRecords === 0) return '0'
+  if (lagRecords <= 0) return recordsText(lagRecords)
   if (lagMs < 0) return '-'
   return lagMs < keepsUpMs ? '<1 s' : plainWords.span(lagMs)
+}
+
+/** A negative count stands for a partition that can't be reached. */
+export function recordsText(lagRecords: number | undefined): string {
+  if (lagRecords === undefined) return '-'
+  return lagRecords < 0 ? '?' : countText(lagRecords)
 }
 
 /** Right-aligns texts, as the table does with numbers. */
@@ -126,7 +139,7 @@ function partitionTable({ members, partitions }: GroupDescription, look: GroupRe
   )
   const records = toTheRight(
     'RECORDS',
-    shown.map(({ lagRecords }) => countText(lagRecords)),
+    shown.map(({ lagRecords }) => recordsText(lagRecords)),
   )
   const rows = shown.map((one, index): Cell[] => [
     behind[index]!,
@@ -148,7 +161,8 @@ function partitionTable({ members, partitions }: GroupDescription, look: GroupRe
 }
 
 function byLag(a: GroupPartitionDescription, b: GroupPartitionDescription): number {
-  return b.lagMs - a.lagMs || b.lagRecords - a.lagRecords
+  // Unknown lags come first, so that a table that is cut never hides one behind "at most".
+  return Number(b.lagRecords < 0) - Number(a.lagRecords < 0) || b.lagMs - a.lagMs || b.lagRecords - a.lagRecords
 }
 
 /** Names the members without a partition, which happens when there are more members than partitions. */

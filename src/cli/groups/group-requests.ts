@@ -15,10 +15,10 @@ import {
   writeGroupLagRequest,
   writeGroupLagsRequest,
 } from '#core/wire/protocol/codecs.generated.js'
-import { readingOf } from '#core/client/lag-track.js'
+import { totalLagOf } from '#core/client/missing-partitions.js'
 import { aliasOf, resolveAlias } from '#core/base/text/name-alias.js'
 import { archiveIn } from '../archive/archive-session.js'
-import type { CallOptions, Client } from '#src/client/index.js'
+import type { CallOptions, Client, TopicPartition } from '#src/client/index.js'
 import { visibleStatus } from '#src/client/visible-status.js'
 
 /** The groups that are furthest behind, as the broker saw them some seconds ago. */
@@ -40,6 +40,8 @@ export interface GroupRow extends GroupInfo {
   /** Undefined if the broker has not sampled this group yet. */
   readonly lagRecords: number | undefined
   readonly lagMs: number | undefined
+  /** Only if some can't be reached. The lag is then -1. */
+  readonly missingPartitions?: readonly TopicPartition[]
 }
 
 /** Each group costs a request of its own. With more groups than this, the broker's own samples are used. */
@@ -69,14 +71,14 @@ export async function groupRows(client: Client, prefix: string): Promise<GroupRo
 async function withLag(client: Client, info: GroupInfo): Promise<GroupRow> {
   const { group } = info
   const call = {
-    api: Api.GroupLag,
+    api: Api.PartialGroupLag,
     write: (writer: Parameters<typeof writeGroupLagRequest>[0]) => writeGroupLagRequest(writer, { group }),
     read: readGroupLagResponse,
     isRepeatable: true,
   }
   try {
-    const { behindMs, behindRecords } = readingOf((await client.connection.request(call)).partitions, 0)
-    return { ...info, lagRecords: behindRecords, lagMs: behindMs }
+    const { missingPartitions, ...lag } = totalLagOf((await client.connection.request(call)).partitions)
+    return { ...info, ...lag, ...(missingPartitions.length > 0 && { missingPartitions }) }
   } catch (error) {
     // It was deleted meanwhile.
     if (StreamBusError.from(error).name !== 'GROUP_ID_NOT_FOUND') throw error
@@ -92,7 +94,7 @@ export function groupNamed(client: Client, typed: string): Promise<string> {
 /** Throws GROUP_ID_NOT_FOUND before a mistyped name creates a group. */
 export async function requireGroup(client: Client, group: string, otherwise = ''): Promise<void> {
   try {
-    await explained(client, group, client.admin().describeGroup(group))
+    await explained(client, group, client.admin().describeGroup(group, { partial: true }))
   } catch (error) {
     if (!StreamBusError.is(error) || error.name !== 'GROUP_ID_NOT_FOUND') throw error
     throw new StreamBusError(error.name, error.message, { remedy: `${error.remedy}${otherwise}` })

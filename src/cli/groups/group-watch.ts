@@ -24,8 +24,9 @@ export interface GroupView {
 }
 
 async function look(client: Client, name: string, track: LagTrack, signal?: AbortSignal): Promise<GroupDescription> {
-  const group = await client.admin().describeGroup(name, { signal })
-  track.add(readingOf(group.partitions, Date.now()))
+  const group = await client.admin().describeGroup(name, { signal, partial: true })
+  // An incomplete reading would distort the trend.
+  if (group.missingPartitions.length === 0) track.add(readingOf(group.partitions, Date.now()))
   return group
 }
 

@@ -3,6 +3,8 @@
  * Runs on: main thread of clients, browsers. Touches: the connection.
  */
 import { LagTrack, lagSentence, readingOf } from '#core/client/lag-track.js'
+import { missingText, totalLagOf } from '#core/client/missing-partitions.js'
+import type { DescribeOptions } from '../admin-types.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import {
   Api,
@@ -47,7 +49,7 @@ const deleteOffsets = call(Api.DeleteOffsets, writeDeleteOffsetsRequest, readDel
 const deleteGroup = call(Api.DeleteGroup, writeDeleteGroupRequest, readDeleteGroupResponse)
 
 const listNames: OptionNames<ListGroupsOptions> = { signal: 1, prefix: 1 }
-const watchNames: OptionNames<WatchLagOptions> = { signal: 1, intervalMs: 1 }
+const watchNames: OptionNames<WatchLagOptions> = { partial: 1, signal: 1, intervalMs: 1 }
 const resetNames: OptionNames<ResetOffsetsOptions> = { signal: 1, topic: 1, partitions: 1, dryRun: 1 }
 
 /** The part of the DescribeGroup document that this file uses. */
@@ -81,30 +83,31 @@ export class GroupAdmin {
     }
   }
 
-  async describe(group: string, options: CallOptions): Promise<GroupDescription> {
+  async describe(group: string, options: DescribeOptions): Promise<GroupDescription> {
+    this.connection.checkOptions('describeGroup()', options, { signal: 1, partial: 1 })
+    const { signal } = options
     const [document, partitions, { offsets }] = await Promise.all([
-      this.connection.request(describeGroup({ group }), options),
+      this.connection.request(describeGroup({ group }), { signal }),
       this.lag(group, options),
-      this.connection.request(fetchOffsets({ group, topicIds: [] }), options),
+      this.connection.request(fetchOffsets({ group, topicIds: [] }), { signal }),
     ])
     const { kind, state, members } = JSON.parse(new TextDecoder().decode(document.json)) as Document
     const reasons = new Map(
       offsets.map(({ topicId, partition, metadata }) => [`${topicId} ${partition}`, stopReasonOf(metadata)]),
     )
-    const { behindMs, behindRecords } = readingOf(partitions, 0)
     return {
       group,
       kind,
       state,
       members: members.map(memberOf),
       partitions: partitions.map((one) => ({ ...one, stopped: reasons.get(`${one.topicId} ${one.partition}`) })),
-      lagRecords: behindRecords,
-      lagMs: behindMs,
+      ...totalLagOf(partitions),
     }
   }
 
-  private async lag(group: string, { signal }: CallOptions): Promise<readonly PartitionLag[]> {
-    return (await this.connection.request(groupLag({ group }), { signal })).partitions
+  private async lag(group: string, { signal, partial }: DescribeOptions): Promise<readonly PartitionLag[]> {
+    const api = partial ? Api.PartialGroupLag : Api.GroupLag
+    return (await this.connection.request({ ...groupLag({ group }), api }, { signal })).partitions
   }
 
   async *watch(group: string, options: WatchLagOptions): AsyncGenerator<GroupLag, void, undefined> {
@@ -116,9 +119,8 @@ export class GroupAdmin {
     const track = new LagTrack()
     for (;;) {
       const dueMs = Date.now() + intervalMs
-      const partitions = await this.lag(group, { signal })
+      const partitions = await this.lag(group, options)
       const timeMs = Date.now()
-      track.add(readingOf(partitions, timeMs))
       yield lagOf(track, partitions, timeMs)
       await delay(Math.max(0, dueMs - Date.now()), signal)
     }
@@ -204,15 +206,21 @@ function memberOf({ assigned, idleMs, ...member }: Document['members'][number]):
   return { memberId, instanceId, clientName, address, principal, partitions, busyMs: idleMs, heartbeatAgoMs }
 }
 
+/** Adds the reading to the track, unless it is incomplete and would distort the trend. */
 function lagOf(track: LagTrack, partitions: readonly PartitionLag[], timeMs: number): GroupLag {
-  const { behindMs: lagMs, behindRecords: lagRecords } = track.last!
+  const total = { timeMs, ...totalLagOf(partitions), partitions }
+  if (total.lagRecords < 0) {
+    const text = `lag unknown: ${missingText(total.missingPartitions)}`
+    return { ...total, direction: undefined, caughtUpInMs: undefined, text }
+  }
+  track.add(readingOf(partitions, timeMs))
   const { trend } = track
   const { text } = lagSentence(
     track,
     partitions.some(({ memberId }) => memberId !== ''),
   )
   const { direction, caughtUpInMs } = trend ?? {}
-  return { timeMs, lagRecords, lagMs, direction, caughtUpInMs, text, partitions }
+  return { ...total, direction, caughtUpInMs, text }
 }
 
 function throwFirst([problem]: readonly PartitionProblem[]): void {

@@ -49,7 +49,10 @@ const messages: readonly Row[] = [
   ['', 'DescribePipeline', { view: 'map', name: '' }],
   ['', 'Metadata', { all: true, topics: undefined }],
   ['list topic', 'ListTopics DescribeCopies'],
-  ['describe topic', 'Metadata DescribeTopic ListOffsets GetTopicHistory ListPartitions LocateTopic'],
+  [
+    'describe topic',
+    'Metadata DescribeTopic PartialDescribeTopic ListOffsets GetTopicHistory ListPartitions LocateTopic',
+  ],
   ['read topic', 'Fetch Subscribe SubscribeFiltered SubscribeDecoded GetKey ListKeys'],
   ['write topic', 'Produce PutKey'],
   [producerId, 'InitProducerId'],

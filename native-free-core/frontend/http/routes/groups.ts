@@ -16,6 +16,8 @@ import {
   listGroups,
   received,
 } from '../../operations/groups.js'
+import { partialGroupLag } from '../../operations/group-history.js'
+import { totalLagOf } from '#core/client/missing-partitions.js'
 import { codecs } from '#core/wire/protocol/codecs.generated.js'
 import { aliasOf, mayBeAlias, prefixOfAlias, resolveAlias } from '#core/base/text/name-alias.js'
 import type { Call } from '../call.js'
@@ -40,12 +42,28 @@ const aliases = {
   additionalProperties: text('The name.'),
   description: 'Only if some names are empty, long or have control characters: what stands for each in a path.',
 }
-const described = objectOf({
-  state: text("The group's state."),
-  members: arrayOf({ type: 'object' }, 'The members, with their partitions.'),
-  lagRecords: integer('The records that the group has yet to read.'),
-  lagMs: integer('The age of the oldest of them.'),
-})
+const partial = flag("Answer even if some partitions can't be reached. Their lag is -1, and so is any total.")
+const missingPartitions = arrayOf(
+  objectOf({ topic: text('The topic.'), partition: integer('The partition.') }),
+  "Only with `partial`: the partitions that can't be reached.",
+)
+const described = objectOf(
+  {
+    state: text("The group's state."),
+    members: arrayOf({ type: 'object' }, 'The members, with their partitions.'),
+    lagRecords: integer('The records that the group has yet to read.'),
+    lagMs: integer('The age of the oldest of them.'),
+    missingPartitions,
+  },
+  ['state', 'members', 'lagRecords', 'lagMs'],
+)
+
+async function lagAsAsked(call: Call, group: string) {
+  const isPartial = call.query['partial'] === true
+  const { partitions } = await run(call, isPartial ? partialGroupLag : groupLag, { group })
+  const { missingPartitions, ...totals } = totalLagOf(partitions)
+  return { partitions, totals, missing: isPartial ? { missingPartitions } : {} }
+}
 
 export const groupRoutes: readonly Route[] = [
   {
@@ -85,14 +103,14 @@ export const groupRoutes: readonly Route[] = [
     path,
     summary: 'Describe a group',
     right: 'DescribeGroup',
+    query: { partial },
     answers: { 200: json("The document of the protocol's DescribeGroup, with the lag.", described) },
     errors,
     async handle(call) {
       const group = await groupOf(call)
       const document = await runJson(call, describeGroup, { group })
-      const { partitions } = await run(call, groupLag, { group })
-      const lagRecords = partitions.reduce((sum, one) => sum + one.lagRecords, 0)
-      call.json(200, { ...document, lagRecords, lagMs: partitions.reduce((most, one) => Math.max(most, one.lagMs), 0) })
+      const { totals, missing } = await lagAsAsked(call, group)
+      call.json(200, { ...document, ...totals, ...missing })
     },
   },
   {
@@ -116,12 +134,17 @@ export const groupRoutes: readonly Route[] = [
     path: `${path}/offsets`,
     summary: "List a group's offsets and lag",
     right: 'GroupLag',
+    query: { partial },
     answers: {
-      200: json('The offsets.', objectOf({ items: arrayOf(struct('PartitionLag'), 'By topic and partition.') })),
+      200: json(
+        'The offsets.',
+        objectOf({ items: arrayOf(struct('PartitionLag'), 'By topic and partition.'), missingPartitions }, ['items']),
+      ),
     },
     errors,
     async handle(call) {
-      call.json(200, { items: (await run(call, groupLag, { group: await groupOf(call) })).partitions })
+      const { partitions, missing } = await lagAsAsked(call, await groupOf(call))
+      call.json(200, { items: partitions, ...missing })
     },
   },
   {

@@ -4,7 +4,15 @@
  */
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import { listTopics } from '../../operations/list-topics.js'
-import { addPartitions, alterTopicConfig, createTopic, deleteTopic, describeTopic } from '../../operations/topics.js'
+import {
+  addPartitions,
+  alterTopicConfig,
+  createTopic,
+  deleteTopic,
+  describeTopic,
+  partialDescribeTopic,
+} from '../../operations/topics.js'
+import { missingOfTopic } from '#core/client/missing-partitions.js'
 import type { Call } from '../call.js'
 import { readJson } from '../../validation/fields.js'
 import { invalid, shown } from '../../validation/problem.js'
@@ -167,12 +175,25 @@ export const topicRoutes: readonly Route[] = [
     path: `${path}/partitions`,
     summary: "List a topic's partitions",
     right: 'DescribeTopic',
+    query: { partial: flag("Answer even if some partitions can't be reached. Their offsets and sizes are -1.") },
     answers: {
-      200: json('All partitions.', objectOf({ items: arrayOf(struct('PartitionDetail'), 'The partitions.') })),
+      200: json(
+        'All partitions.',
+        objectOf(
+          {
+            items: arrayOf(struct('PartitionDetail'), 'The partitions.'),
+            missingPartitions: arrayOf({ type: 'integer' }, "Only with `partial`: those that can't be reached."),
+          },
+          ['items'],
+        ),
+      ),
     },
     errors: ['UNKNOWN_TOPIC_OR_PARTITION', 'NOT_LEADER_OR_FOLLOWER'],
     async handle(call) {
-      call.json(200, { items: (await run(call, describeTopic, { name: call.params['topic']! })).partitions })
+      const isPartial = call.query['partial'] === true
+      const operation = isPartial ? partialDescribeTopic : describeTopic
+      const { partitions: items } = await run(call, operation, { name: call.params['topic']! })
+      call.json(200, isPartial ? { items, missingPartitions: missingOfTopic(items) } : { items })
     },
   },
   {

@@ -4313,8 +4313,10 @@ func (*DeleteTopicResponse) Descriptor() ([]byte, []int) {
 }
 
 type DescribeTopicRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// Answer even if some partitions can't be reached.
+	Partial       bool `protobuf:"varint,2,opt,name=partial,proto3" json:"partial,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4354,6 +4356,13 @@ func (x *DescribeTopicRequest) GetName() string {
 		return x.Name
 	}
 	return ""
+}
+
+func (x *DescribeTopicRequest) GetPartial() bool {
+	if x != nil {
+		return x.Partial
+	}
+	return false
 }
 
 type DescribeTopicResponse struct {
@@ -4625,8 +4634,10 @@ func (x *ListGroupsResponse) GetNext() string {
 }
 
 type DescribeGroupRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// Answer even if some partitions can't be reached.
+	Partial       bool `protobuf:"varint,2,opt,name=partial,proto3" json:"partial,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4666,6 +4677,13 @@ func (x *DescribeGroupRequest) GetName() string {
 		return x.Name
 	}
 	return ""
+}
+
+func (x *DescribeGroupRequest) GetPartial() bool {
+	if x != nil {
+		return x.Partial
+	}
+	return false
 }
 
 type DescribeGroupResponse struct {
@@ -6328,10 +6346,12 @@ func (x *AppendStreamRequest_Writer) GetSequence() uint64 {
 }
 
 type DescribeTopicResponse_Partition struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	StartOffset   int64                  `protobuf:"varint,1,opt,name=start_offset,json=startOffset,proto3" json:"start_offset,omitempty"`
-	EndOffset     int64                  `protobuf:"varint,2,opt,name=end_offset,json=endOffset,proto3" json:"end_offset,omitempty"`
-	SizeBytes     int64                  `protobuf:"varint,3,opt,name=size_bytes,json=sizeBytes,proto3" json:"size_bytes,omitempty"`
+	state       protoimpl.MessageState `protogen:"open.v1"`
+	StartOffset int64                  `protobuf:"varint,1,opt,name=start_offset,json=startOffset,proto3" json:"start_offset,omitempty"`
+	EndOffset   int64                  `protobuf:"varint,2,opt,name=end_offset,json=endOffset,proto3" json:"end_offset,omitempty"`
+	SizeBytes   int64                  `protobuf:"varint,3,opt,name=size_bytes,json=sizeBytes,proto3" json:"size_bytes,omitempty"`
+	// It can't be reached, and its figures are -1.
+	Missing       bool `protobuf:"varint,4,opt,name=missing,proto3" json:"missing,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6387,6 +6407,13 @@ func (x *DescribeTopicResponse_Partition) GetSizeBytes() int64 {
 	return 0
 }
 
+func (x *DescribeTopicResponse_Partition) GetMissing() bool {
+	if x != nil {
+		return x.Missing
+	}
+	return false
+}
+
 type DescribeGroupResponse_Lag struct {
 	state           protoimpl.MessageState `protogen:"open.v1"`
 	Topic           string                 `protobuf:"bytes,1,opt,name=topic,proto3" json:"topic,omitempty"`
@@ -6396,7 +6423,9 @@ type DescribeGroupResponse_Lag struct {
 	LagRecords      int64                  `protobuf:"varint,5,opt,name=lag_records,json=lagRecords,proto3" json:"lag_records,omitempty"`
 	LagMs           int64                  `protobuf:"varint,6,opt,name=lag_ms,json=lagMs,proto3" json:"lag_ms,omitempty"`
 	// Empty: it has not stopped.
-	StopReason    string `protobuf:"bytes,7,opt,name=stop_reason,json=stopReason,proto3" json:"stop_reason,omitempty"`
+	StopReason string `protobuf:"bytes,7,opt,name=stop_reason,json=stopReason,proto3" json:"stop_reason,omitempty"`
+	// It can't be reached, and its lag is -1.
+	Missing       bool `protobuf:"varint,8,opt,name=missing,proto3" json:"missing,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6478,6 +6507,13 @@ func (x *DescribeGroupResponse_Lag) GetStopReason() string {
 		return x.StopReason
 	}
 	return ""
+}
+
+func (x *DescribeGroupResponse_Lag) GetMissing() bool {
+	if x != nil {
+		return x.Missing
+	}
+	return false
 }
 
 var File_streambus_v1_streambus_proto protoreflect.FileDescriptor
@@ -6919,9 +6955,10 @@ const file_streambus_v1_streambus_proto_rawDesc = "" +
 	"\x12AlterTopicResponse\"(\n" +
 	"\x12DeleteTopicRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\"\x15\n" +
-	"\x13DeleteTopicResponse\"*\n" +
+	"\x13DeleteTopicResponse\"D\n" +
 	"\x14DescribeTopicRequest\x12\x12\n" +
-	"\x04name\x18\x01 \x01(\tR\x04name\"\xf7\x02\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
+	"\apartial\x18\x02 \x01(\bR\apartial\"\x92\x03\n" +
 	"\x15DescribeTopicResponse\x12\x19\n" +
 	"\btopic_id\x18\x01 \x01(\tR\atopicId\x12J\n" +
 	"\aconfigs\x18\x02 \x03(\v20.streambus.v1.DescribeTopicResponse.ConfigsEntryR\aconfigs\x12M\n" +
@@ -6930,13 +6967,14 @@ const file_streambus_v1_streambus_proto_rawDesc = "" +
 	"partitions\x1a:\n" +
 	"\fConfigsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1al\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a\x86\x01\n" +
 	"\tPartition\x12!\n" +
 	"\fstart_offset\x18\x01 \x01(\x03R\vstartOffset\x12\x1d\n" +
 	"\n" +
 	"end_offset\x18\x02 \x01(\x03R\tendOffset\x12\x1d\n" +
 	"\n" +
-	"size_bytes\x18\x03 \x01(\x03R\tsizeBytes\"?\n" +
+	"size_bytes\x18\x03 \x01(\x03R\tsizeBytes\x12\x18\n" +
+	"\amissing\x18\x04 \x01(\bR\amissing\"?\n" +
 	"\x11ListTopicsRequest\x12\x14\n" +
 	"\x05after\x18\x01 \x01(\tR\x05after\x12\x14\n" +
 	"\x05limit\x18\x02 \x01(\rR\x05limit\">\n" +
@@ -6948,16 +6986,17 @@ const file_streambus_v1_streambus_proto_rawDesc = "" +
 	"\x05limit\x18\x02 \x01(\rR\x05limit\">\n" +
 	"\x12ListGroupsResponse\x12\x14\n" +
 	"\x05names\x18\x01 \x03(\tR\x05names\x12\x12\n" +
-	"\x04next\x18\x02 \x01(\tR\x04next\"*\n" +
+	"\x04next\x18\x02 \x01(\tR\x04next\"D\n" +
 	"\x14DescribeGroupRequest\x12\x12\n" +
-	"\x04name\x18\x01 \x01(\tR\x04name\"\x8c\x03\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
+	"\apartial\x18\x02 \x01(\bR\apartial\"\xa6\x03\n" +
 	"\x15DescribeGroupResponse\x12\x14\n" +
 	"\x05state\x18\x01 \x01(\tR\x05state\x12\x1d\n" +
 	"\n" +
 	"member_ids\x18\x02 \x03(\tR\tmemberIds\x12G\n" +
 	"\n" +
 	"partitions\x18\x03 \x03(\v2'.streambus.v1.DescribeGroupResponse.LagR\n" +
-	"partitions\x1a\xf4\x01\n" +
+	"partitions\x1a\x8e\x02\n" +
 	"\x03Lag\x12\x14\n" +
 	"\x05topic\x18\x01 \x01(\tR\x05topic\x12\x1c\n" +
 	"\tpartition\x18\x02 \x01(\rR\tpartition\x12\x1b\n" +
@@ -6967,7 +7006,8 @@ const file_streambus_v1_streambus_proto_rawDesc = "" +
 	"lagRecords\x12\x15\n" +
 	"\x06lag_ms\x18\x06 \x01(\x03R\x05lagMs\x12\x1f\n" +
 	"\vstop_reason\x18\a \x01(\tR\n" +
-	"stopReasonB\x13\n" +
+	"stopReason\x12\x18\n" +
+	"\amissing\x18\b \x01(\bR\amissingB\x13\n" +
 	"\x11_committed_offset\"\x7f\n" +
 	"\x13ResetOffsetsRequest\x12\x14\n" +
 	"\x05group\x18\x01 \x01(\tR\x05group\x12\x14\n" +

@@ -906,6 +906,8 @@ pub struct DeleteTopicResponse {}
 pub struct DescribeTopicRequest {
     #[prost(string, tag = "1")]
     pub name: ::prost::alloc::string::String,
+    #[prost(bool, tag = "2")]
+    pub partial: bool,
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct DescribeTopicResponse {
@@ -929,6 +931,8 @@ pub mod describe_topic_response {
         pub end_offset: i64,
         #[prost(int64, tag = "3")]
         pub size_bytes: i64,
+        #[prost(bool, tag = "4")]
+        pub missing: bool,
     }
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
@@ -963,6 +967,8 @@ pub struct ListGroupsResponse {
 pub struct DescribeGroupRequest {
     #[prost(string, tag = "1")]
     pub name: ::prost::alloc::string::String,
+    #[prost(bool, tag = "2")]
+    pub partial: bool,
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct DescribeGroupResponse {
@@ -991,6 +997,8 @@ pub mod describe_group_response {
         pub lag_ms: i64,
         #[prost(string, tag = "7")]
         pub stop_reason: ::prost::alloc::string::String,
+        #[prost(bool, tag = "8")]
+        pub missing: bool,
     }
 }
 #[derive(Clone, PartialEq, ::prost::Message)]

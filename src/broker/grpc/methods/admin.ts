@@ -10,6 +10,7 @@ import { rowOf } from '#core/frontend/auth/authorize.js'
 import { placesOf } from '#core/frontend/http/records/partition-ranges.js'
 import { commit } from '#core/frontend/http/routes/groups.js'
 import { run, runJson } from '#core/frontend/http/run-operation.js'
+import { partialGroupLag } from '#core/frontend/operations/group-history.js'
 import { deleteGroup, describeGroup, fetchOffsets, groupLag, listGroups } from '#core/frontend/operations/groups.js'
 import {
   addPartitions,
@@ -17,6 +18,7 @@ import {
   createTopic,
   deleteTopic,
   describeTopic,
+  partialDescribeTopic,
 } from '#core/frontend/operations/topics.js'
 import { recordOf } from '#core/frontend/requests/operation-texts.js'
 import { addressText } from '#core/frontend/workers/advertised.js'
@@ -56,10 +58,15 @@ export const adminMethods: readonly GrpcMethod[] = [
 
   unary(rpc.deleteTopic, (call, { name }) => run(call, deleteTopic, { name })),
 
-  unary(rpc.describeTopic, async (call, { name }) => {
-    const { topicId, configs, partitions } = await run(call, describeTopic, { name })
+  unary(rpc.describeTopic, async (call, { name, partial }) => {
+    const { topicId, configs, partitions } = await run(call, partial ? partialDescribeTopic : describeTopic, { name })
     const sizes = partitions.map(({ logStartOffset, highWatermark, sizeBytes }) => {
-      return { startOffset: BigInt(logStartOffset), endOffset: BigInt(highWatermark), sizeBytes: BigInt(sizeBytes) }
+      return {
+        startOffset: BigInt(logStartOffset),
+        endOffset: BigInt(highWatermark),
+        sizeBytes: BigInt(sizeBytes),
+        missing: highWatermark < 0,
+      }
     })
     return { topicId, configs: recordOf(configs), partitions: sizes }
   }),
@@ -83,15 +90,16 @@ export const adminMethods: readonly GrpcMethod[] = [
     return { names: groups.map(({ group }) => group), next }
   }),
 
-  unary(rpc.describeGroup, async (call, { name: group }) => {
+  unary(rpc.describeGroup, async (call, { name: group, partial }) => {
     const { state, members } = (await runJson(call, describeGroup, { group })) as {
       state: string
       members: { memberId: string }[]
     }
     const { offsets } = await askGroup(call, fetchOffsets, codecs.FetchOffsets, { group, topicIds: [] })
     const texts = new Map(offsets.map(({ topicId, partition, metadata }) => [`${topicId} ${partition}`, metadata]))
-    const partitions = (await run(call, groupLag, { group })).partitions.map((lag) => ({
+    const partitions = (await run(call, partial ? partialGroupLag : groupLag, { group })).partitions.map((lag) => ({
       ...lag,
+      missing: lag.endOffset < 0,
       committedOffset: lag.committedOffset < 0 ? undefined : BigInt(lag.committedOffset),
       lagRecords: BigInt(lag.lagRecords),
       lagMs: BigInt(Math.round(lag.lagMs)),

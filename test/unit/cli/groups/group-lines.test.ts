@@ -26,7 +26,16 @@ function group(
   partitions: readonly GroupPartitionDescription[],
 ): GroupDescription {
   const { behindMs: lagMs, behindRecords: lagRecords } = readingOf(partitions, 0)
-  return { group: 'shop', kind: 'consumer', state: 'Stable', members, partitions, lagMs, lagRecords }
+  return {
+    group: 'shop',
+    kind: 'consumer',
+    state: 'Stable',
+    members,
+    partitions,
+    lagMs,
+    lagRecords,
+    missingPartitions: [],
+  }
 }
 
 /** As after 20 seconds in which the lag fell by 0.3 s a second. */

@@ -922,10 +922,12 @@ class DeleteTopicResponse(_message.Message):
     def __init__(self) -> None: ...
 
 class DescribeTopicRequest(_message.Message):
-    __slots__ = ("name",)
+    __slots__ = ("name", "partial")
     NAME_FIELD_NUMBER: _ClassVar[int]
+    PARTIAL_FIELD_NUMBER: _ClassVar[int]
     name: str
-    def __init__(self, name: _Optional[str] = ...) -> None: ...
+    partial: bool
+    def __init__(self, name: _Optional[str] = ..., partial: bool = ...) -> None: ...
 
 class DescribeTopicResponse(_message.Message):
     __slots__ = ("topic_id", "configs", "partitions")
@@ -937,14 +939,16 @@ class DescribeTopicResponse(_message.Message):
         value: str
         def __init__(self, key: _Optional[str] = ..., value: _Optional[str] = ...) -> None: ...
     class Partition(_message.Message):
-        __slots__ = ("start_offset", "end_offset", "size_bytes")
+        __slots__ = ("start_offset", "end_offset", "size_bytes", "missing")
         START_OFFSET_FIELD_NUMBER: _ClassVar[int]
         END_OFFSET_FIELD_NUMBER: _ClassVar[int]
         SIZE_BYTES_FIELD_NUMBER: _ClassVar[int]
+        MISSING_FIELD_NUMBER: _ClassVar[int]
         start_offset: int
         end_offset: int
         size_bytes: int
-        def __init__(self, start_offset: _Optional[int] = ..., end_offset: _Optional[int] = ..., size_bytes: _Optional[int] = ...) -> None: ...
+        missing: bool
+        def __init__(self, start_offset: _Optional[int] = ..., end_offset: _Optional[int] = ..., size_bytes: _Optional[int] = ..., missing: bool = ...) -> None: ...
     TOPIC_ID_FIELD_NUMBER: _ClassVar[int]
     CONFIGS_FIELD_NUMBER: _ClassVar[int]
     PARTITIONS_FIELD_NUMBER: _ClassVar[int]
@@ -986,15 +990,17 @@ class ListGroupsResponse(_message.Message):
     def __init__(self, names: _Optional[_Iterable[str]] = ..., next: _Optional[str] = ...) -> None: ...
 
 class DescribeGroupRequest(_message.Message):
-    __slots__ = ("name",)
+    __slots__ = ("name", "partial")
     NAME_FIELD_NUMBER: _ClassVar[int]
+    PARTIAL_FIELD_NUMBER: _ClassVar[int]
     name: str
-    def __init__(self, name: _Optional[str] = ...) -> None: ...
+    partial: bool
+    def __init__(self, name: _Optional[str] = ..., partial: bool = ...) -> None: ...
 
 class DescribeGroupResponse(_message.Message):
     __slots__ = ("state", "member_ids", "partitions")
     class Lag(_message.Message):
-        __slots__ = ("topic", "partition", "member_id", "committed_offset", "lag_records", "lag_ms", "stop_reason")
+        __slots__ = ("topic", "partition", "member_id", "committed_offset", "lag_records", "lag_ms", "stop_reason", "missing")
         TOPIC_FIELD_NUMBER: _ClassVar[int]
         PARTITION_FIELD_NUMBER: _ClassVar[int]
         MEMBER_ID_FIELD_NUMBER: _ClassVar[int]
@@ -1002,6 +1008,7 @@ class DescribeGroupResponse(_message.Message):
         LAG_RECORDS_FIELD_NUMBER: _ClassVar[int]
         LAG_MS_FIELD_NUMBER: _ClassVar[int]
         STOP_REASON_FIELD_NUMBER: _ClassVar[int]
+        MISSING_FIELD_NUMBER: _ClassVar[int]
         topic: str
         partition: int
         member_id: str
@@ -1009,7 +1016,8 @@ class DescribeGroupResponse(_message.Message):
         lag_records: int
         lag_ms: int
         stop_reason: str
-        def __init__(self, topic: _Optional[str] = ..., partition: _Optional[int] = ..., member_id: _Optional[str] = ..., committed_offset: _Optional[int] = ..., lag_records: _Optional[int] = ..., lag_ms: _Optional[int] = ..., stop_reason: _Optional[str] = ...) -> None: ...
+        missing: bool
+        def __init__(self, topic: _Optional[str] = ..., partition: _Optional[int] = ..., member_id: _Optional[str] = ..., committed_offset: _Optional[int] = ..., lag_records: _Optional[int] = ..., lag_ms: _Optional[int] = ..., stop_reason: _Optional[str] = ..., missing: bool = ...) -> None: ...
     STATE_FIELD_NUMBER: _ClassVar[int]
     MEMBER_IDS_FIELD_NUMBER: _ClassVar[int]
     PARTITIONS_FIELD_NUMBER: _ClassVar[int]
