@@ -178,6 +178,13 @@ export const limitTable: Readonly<Record<string, readonly LimitRow[]>> = {
       test: 'unit/gateway/connection-limits.test.ts > limit an address, and an IPv6 network as one',
     },
     {
+      what: 'Time without contact with the metadata, for users and ACLs',
+      setting: 'maxAccessAgeMs',
+      limit: 'none',
+      effect: 'The broker refuses all but the admins of its tokens file with `NO_MAJORITY`, until it has caught up.',
+      test: 'cluster/stale-access.test.ts > refuses all but the admins of its tokens file',
+    },
+    {
       what: 'Connections that have not authenticated',
       setting: 'maxUnauthenticatedConnections',
       effect:

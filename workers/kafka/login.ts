@@ -34,6 +34,8 @@ export class Login {
   private readonly broker: KafkaThread
   private readonly connection: KafkaConnection
   private readonly openedMs = performance.now()
+  /** Why the client's certificate can't be used now. Its first request closes the connection. */
+  private readonly refusal: StreamBusError | undefined
   private handshakeVersion: number | undefined
   private next: SaslStep | undefined
   private requestCount = 0
@@ -45,7 +47,12 @@ export class Login {
   constructor(broker: KafkaThread, connection: KafkaConnection, certificateName: string | undefined) {
     this.broker = broker
     this.connection = connection
-    this.principal = broker.credentials.authenticator.atOpening(certificateName)
+    try {
+      this.principal = broker.credentials.authenticator.atOpening(certificateName)
+    } catch (error) {
+      this.principal = nobody
+      this.refusal = StreamBusError.from(error)
+    }
   }
 
   get expectsBareFrame(): boolean {
@@ -62,6 +69,7 @@ export class Login {
 
   /** Throws AUTHENTICATION_REQUIRED, SASL_AUTHENTICATION_FAILED. */
   admit({ name }: { readonly name: string }): void {
+    if (this.refusal !== undefined) throw this.refusal
     if (this.hasLapsed && !name.startsWith('Sasl')) throw this.broker.authenticator.whyEnded(this.principal)
     if (this.principal !== nobody || (openToAll.has(name) && ++this.requestCount <= maxRequestsBeforeLogin)) return
     this.broker.failures.add(this.connection.remoteAddress, 'missing', performance.now())
@@ -98,6 +106,8 @@ export class Login {
       else this.become(result.principal)
       return encodeUtf8(result.reply)
     } catch (error) {
+      // Clients give up after a SASL error, but try again after a lost connection.
+      if (StreamBusError.is(error) && error.name === 'NO_MAJORITY') this.connection.fail(error)
       await delay(this.broker.failures.add(this.connection.remoteAddress, 'token', performance.now(), error))
       this.failure = StreamBusError.from(error).message
       throw error

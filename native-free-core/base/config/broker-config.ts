@@ -84,6 +84,10 @@ export const brokerConfigTable = {
     + 'their disks or networks pause for longer.'),
   replaceAfterMs: integerRow(600_000, 1000, 365 * dayMs, 'ms',
     'When a broker has been down for this long, other brokers take over its copies.', whileRunning),
+  maxAccessAgeMs: integerRow(0, 0, 365 * dayMs, 'ms',
+    'After this long without contact with the cluster\'s metadata, the broker refuses all clients but the admins of '
+    + 'its tokens file, because it may have missed a revocation. 0 never does, and less than 5 s counts as 5 s.',
+    whileRunning),
   shardLinks: booleanRow(true,
     'Let busy shards replicate over connections of their own to `peerPort`, which lowers latency.'),
   catchUpBytesPerSecond: integerRow(128 * MiB, MiB, anyBytes, 'bytes',

@@ -172,8 +172,8 @@ export const errorTable = {
   SUBSCRIPTION_EXISTS: row(1009, false, 409, 'The connection already has a subscription with this id.',
     'Choose another id, or unsubscribe first.'),
   SHUTTING_DOWN: row(1010, true, 503, 'The broker is shutting down.', 'Connect again in a moment.'),
-  NO_MAJORITY: row(1110, true, 503, 'The broker reaches no majority of its cluster. Only /health/ready and the status '
-    + 'report this.',
+  NO_MAJORITY: row(1110, true, 503, 'The broker reaches no majority of its cluster. Clients get this only after '
+    + 'maxAccessAgeMs.',
     'Use another broker. Start those that are down, and check the network between the brokers.'),
   STARTING: row(1011, true, 503, 'The broker is still starting.', 'Try again in a moment.'),
   DISK_RESERVE_REACHED: row(1012, true, 507, 'The disk is nearly full, so the broker accepts no more records.',

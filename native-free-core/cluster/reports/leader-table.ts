@@ -9,6 +9,7 @@ const nobody: SetLeader = { brokerId: -1, term: 0, inSync: [] }
 
 export class LeaderTable implements Leaders {
   minority: Minority | undefined
+  isAccessStale = false
   private leaders: readonly SetLeader[] = []
   private state: ClusterState | undefined
   /** A summary of everything that listeners may depend on, used to detect changes. */
@@ -29,6 +30,11 @@ export class LeaderTable implements Leaders {
 
   setMinority(minority: Minority | undefined): void {
     this.minority = minority
+    for (const listener of this.listeners) listener()
+  }
+
+  setAccessStale(isStale: boolean): void {
+    this.isAccessStale = isStale
     for (const listener of this.listeners) listener()
   }
 

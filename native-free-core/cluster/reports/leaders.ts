@@ -21,6 +21,8 @@ export interface Minority {
 export interface Leaders {
   /** Set only while this broker is cut off, in which case what it knows about the other side is out of date. */
   readonly minority?: Minority | undefined
+  /** True after `maxAccessAgeMs` without contact with the metadata. Its users and ACLs must then not be trusted. */
+  readonly isAccessStale?: boolean | undefined
   of(setId: number): SetLeader
   /** Whether this broker is receiving reports from that one. */
   isUp(brokerId: number): boolean

@@ -24,10 +24,24 @@ export interface ScramCredentials {
 export const loginsOffText =
   'the cluster has users, but this broker has no tokens file, so it refuses all clients. Set tokensFile and restart it'
 
+/** Retriable, unlike a failed login: the credential may be fine, and another broker may know that. */
+export function staleAccessError(): StreamBusError {
+  const what =
+    "this broker lacks contact with the cluster's metadata, so it can't know who was revoked (maxAccessAgeMs)"
+  return new StreamBusError('NO_MAJORITY', what)
+}
+
 const noRows = new RowTables()
 
 export class Authenticator {
   provider: IdentityProvider | undefined
+  /** Whether the rows may be too old. Then only the admins of the tokens file are served. */
+  isStale = (): boolean => false
+  /** Ignores `isStale`. Only for the metrics, which must be able to report it. */
+  readonly lastKnown = {
+    atOpening: (certificateName: string | undefined): Principal => this.byCertificate(certificateName),
+    authenticate: (token: string): Principal => this.byToken(token),
+  }
   private table: TokenTable | undefined
   private readonly nowMs: () => number
   private readonly ticketCrypto: TicketCrypto | undefined
@@ -41,6 +55,7 @@ export class Authenticator {
    */
   private readonly holders = new Map<string, Principal>()
   private reviewedVersion = 0
+  private wasStale = false
 
   /** `nowMs` is the wall clock. Without `ticketCrypto`, tickets are refused. */
   constructor(
@@ -69,11 +84,12 @@ export class Authenticator {
     this.table = table
   }
 
-  /** Returns true once after users or ACLs have changed. The front end must then review its connections. */
+  /** Returns true once after users, ACLs or `isStale` have changed. The front end must then review its connections. */
   takeChange(): boolean {
     const { users, acls } = this.rows()
     const version = Math.max(users.version, acls.version)
-    if (version === this.reviewedVersion) return false
+    if (version === this.reviewedVersion && this.wasStale === this.isStale()) return false
+    this.wasStale = this.isStale()
     this.reviewedVersion = version
     this.index.of(users)
     return true
@@ -81,9 +97,13 @@ export class Authenticator {
 
   /**
    * Returns a connection's principal before it sends a token. `certificateName` is the common name of a verified client
-   * certificate.
+   * certificate. Throws NO_MAJORITY.
    */
   atOpening(certificateName: string | undefined): Principal {
+    return this.trusted(this.byCertificate(certificateName))
+  }
+
+  private byCertificate(certificateName: string | undefined): Principal {
     if (!this.isRequired) return anonymous
     const known = certificateName === undefined ? undefined : this.known(credentialOf.certificate(certificateName))
     return known !== undefined && this.isValid(known) ? known : nobody
@@ -94,8 +114,12 @@ export class Authenticator {
     return this.provider?.prepare(token, address)
   }
 
-  /** Takes a token or a ticket. Throws SASL_AUTHENTICATION_FAILED. */
+  /** Takes a token or a ticket. Throws SASL_AUTHENTICATION_FAILED, NO_MAJORITY. */
   authenticate(token: string): Principal {
+    return this.trusted(this.byToken(token))
+  }
+
+  private byToken(token: string): Principal {
     if (this.refusesAll) throw failed(loginsOffText)
     if (this.table === undefined) return anonymous
     const principal = this.find(token, this.table)
@@ -111,10 +135,11 @@ export class Authenticator {
 
   /**
    * Returns the principal with its current rights: the same object if they are unchanged. Returns undefined if its
-   * credential has expired or was revoked, or if its user is disabled.
+   * credential has expired or was revoked, if its user is disabled, or if this broker can't know.
    */
   again(principal: Principal): Principal | undefined {
     if (!this.isRequired || principal === nobody) return principal
+    if (this.distrusts(principal)) return undefined
     const successor = this.successorOf(principal)
     return successor !== undefined && this.isValid(successor) ? successor : undefined
   }
@@ -129,6 +154,7 @@ export class Authenticator {
   whyEnded(principal: Principal): StreamBusError {
     const { ticket, name } = principal
     if (this.refusesAll) return failed(loginsOffText)
+    if (this.distrusts(principal)) return staleAccessError()
     if (this.isDisabled(name)) return disabledUser(name)
     if (this.posesAsAdmin(principal)) return failed(`the name ${name} is reserved by the broker's tokens file`)
     if (this.provider?.owns(principal) === true) return this.provider.whyEnded(principal)
@@ -173,6 +199,15 @@ export class Authenticator {
   ownersOf(credential: string): string[] {
     const inFile = this.table?.byCredential(credential)
     return [...(inFile === undefined ? [] : [inFile.name]), ...this.index.of(this.rows().users).ownersOf(credential)]
+  }
+
+  private distrusts(principal: Principal): boolean {
+    return this.isStale() && this.isRequired && principal !== nobody && !this.isFileAdmin(principal.name)
+  }
+
+  private trusted(principal: Principal): Principal {
+    if (this.distrusts(principal)) throw refusalOfUser(principal.name, staleAccessError())
+    return principal
   }
 
   private isValid(principal: Principal): boolean {

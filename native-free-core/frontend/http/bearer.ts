@@ -30,7 +30,11 @@ export function prepareBearer(authenticator: Authenticator, exchange: Exchange):
 }
 
 /** Returns `nobody` if the request names no one. Throws what the authenticator throws. */
-export function bearerOf(authenticator: Authenticator, header: string, certificateName: string | undefined): Principal {
+export function bearerOf(
+  authenticator: Authenticator['lastKnown'],
+  header: string,
+  certificateName: string | undefined,
+): Principal {
   const token = tokenIn(header)
   return token === undefined ? authenticator.atOpening(certificateName) : authenticator.authenticate(token)
 }

@@ -34,6 +34,7 @@ export interface ClusterView {
   /** By set id. */
   readonly sets: readonly SetLeader[]
   readonly minority?: Minority | undefined
+  readonly isAccessStale?: boolean | undefined
 }
 
 /** The worker's `workerData`. A front end may add fields of its own. */

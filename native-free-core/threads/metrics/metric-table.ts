@@ -337,6 +337,8 @@ export const metricTable = {
     '1 if the metadata has a leader, so that topics can be created and changed. Otherwise 0.'),
   streambus_cluster_cut_off: row('gauge', 'count', ['scrape'],
     '1 if this broker reaches no majority, and so sends its clients to other brokers. Otherwise 0.'),
+  streambus_cluster_access_stale: row('gauge', 'count', ['scrape'],
+    '1 if this broker has had no contact with the metadata for `maxAccessAgeMs`, and so refuses logins. Otherwise 0.'),
   streambus_cluster_sets: row('gauge', 'count', ['scrape'],
     'Replica sets: groups of partitions that share their brokers and their leader.'),
   streambus_cluster_sets_without_leader: row('gauge', 'count', ['scrape'],

@@ -20,6 +20,8 @@ import type { TlsMaterial } from '../gateway/transport.js'
 import { shardCountFor } from './cluster-config.js'
 import { ClusterControl } from './cluster-control.js'
 import type { ControlOptions } from './control-options.js'
+import { AccessAgeMonitor } from './access-age-monitor.js'
+import { staleAccessError } from '#core/frontend/auth/authenticator.js'
 import { CutOffMonitor } from './cut-off-monitor.js'
 import { Membership, type MembershipOptions } from './membership.js'
 import type { PeerProxy } from './peer-proxy.js'
@@ -156,7 +158,9 @@ export class ClusterMember {
   notReady(): StreamBusError | undefined {
     // A full broker can't catch up until an operator frees space, and the operator needs a ready broker to do that.
     const isFull = this.renewal.isRegistered && this.control.ownShards().some(({ trouble }) => trouble === 'disk full')
-    if (this.noteProgress() || isFull) return this.monitor?.problem()
+    if (this.noteProgress() || isFull) {
+      return this.monitor?.problem() ?? (this.control.leaders.isAccessStale ? staleAccessError() : undefined)
+    }
     const what = this.renewal.isRegistered ? 'its copies to catch up' : 'a majority of its cluster'
     return new StreamBusError('STARTING', `the broker is waiting for ${what}`, {
       remedy: 'Run `streambus cluster status` to see what is missing.',
@@ -164,7 +168,10 @@ export class ClusterMember {
   }
 
   samples(): ScrapedSample[] {
-    return clusterSamples(this.control.document(), this.control.ownShards(), this.peers.links())
+    return [
+      ...clusterSamples(this.control.document(), this.control.ownShards(), this.peers.links()),
+      { name: 'streambus_cluster_access_stale', value: Number(this.control.leaders.isAccessStale) },
+    ]
   }
 
   /** Resolves when the brokers that are up have applied that version of the metadata, or after a short timeout. */
@@ -255,6 +262,9 @@ export class ClusterMember {
     })
     this.monitor = new CutOffMonitor({ config, log, peers, control: this.control, image: () => metadata.image, voters })
     this.control.onReport(() => this.noteProgress())
+    const quorum = { isCaughtUp: () => this.quorum.status.isCaughtUp, describeQuorum: () => this.describeQuorum() }
+    const accessAge = new AccessAgeMonitor({ config, log, leaders: this.control.leaders, ...quorum }, performance.now())
+    this.control.onReport(() => accessAge.review(performance.now()))
     peers.handle('applied', (version) => this.whenApplied(Number(version)))
     peers.handle('describeQuorum', () => metadata.describeQuorum())
     peers.handle('leaving', (_message, from) => void this.leaving.add(from))

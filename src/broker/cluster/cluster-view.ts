@@ -11,5 +11,6 @@ export function clusterViewOf(control: ClusterControl, image: MetadataImage): Cl
     brokers: image.brokers.map(({ brokerId }) => ({ brokerId, isUp: control.isUp(brokerId) })),
     sets: (image.cluster?.sets ?? []).map(({ setId }) => control.leaders.of(setId)),
     minority: control.leaders.minority,
+    isAccessStale: control.leaders.isAccessStale,
   }
 }

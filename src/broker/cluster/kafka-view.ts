@@ -42,7 +42,7 @@ export class KafkaView {
 
   of(image: MetadataImage): KafkaClusterView {
     const { control, brokerId: self } = this
-    const { brokers: known, sets, minority } = clusterViewOf(control, image)
+    const { brokers: known, sets, minority, isAccessStale } = clusterViewOf(control, image)
     const brokers = known.map((broker) => ({ ...broker, kafka: control.kafkaAddressesOf(broker.brokerId) }))
     const leadsNothing = (): boolean =>
       sets.every(({ brokerId }) => brokerId !== self) && PlacementIndex.of(image).at({ brokerId: self }).length === 0
@@ -50,6 +50,7 @@ export class KafkaView {
       brokers: this.listed.update(brokers, minority !== undefined, performance.now()),
       sets,
       minority,
+      isAccessStale,
       refusesClients: minority?.mayOthersWork === true && leadsNothing(),
     }
   }

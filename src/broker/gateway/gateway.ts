@@ -6,6 +6,7 @@ import { resolve } from 'node:path'
 import { setNativeCopy } from '#core/base/bytes/copy-bytes.js'
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import type { BrokerConfig } from '#core/base/config/broker-config.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { KeyTarget } from '#core/frontend/keys/key-index.js'
 import type { ShardChannel } from '#core/threads/mailbox/control.js'
 import { hasShardSockets } from '#core/threads/mailbox/socket-loans.js'
@@ -189,6 +190,7 @@ export class Gateway {
     this.gauges = new MainGauges(this.metrics.writer)
     const rows = () => options.cluster.image().rows
     this.authenticator = new Authenticator(options.tokens, eventLoop.timeMs, ticketCrypto, rows)
+    this.authenticator.isStale = () => options.cluster.leaders?.isAccessStale === true
     this.authenticator.provider = this.oidc = new LazyOidc({
       config,
       loop: eventLoop,
@@ -440,6 +442,7 @@ export class Gateway {
       cutOffCloser.sweep(this.services, this.connections.all, performance.now())
       this.oidc.tick()
       this.endExpired()
+      if (this.authenticator.takeChange()) this.reviewAccess()
       this.audit.tick()
       this.services.quotas.tick()
       this.services.usageBoard.tick(performance.now())
@@ -507,13 +510,19 @@ export class Gateway {
     const { protocol } = verdict
     if (this.isStopping) return rejectConnection(protocol, shuttingDown())
     const { remoteAddress, certificateName } = request
+    let principal: Principal
+    try {
+      principal = this.authenticator.atOpening(certificateName)
+    } catch (error) {
+      return rejectConnection(protocol, StreamBusError.from(error))
+    }
     const origin: TunnelOrigin = {
       upgrade: request,
       backlog: this.tunnelBacklog,
       serve: (exchange) => this.api.serve(exchange),
       connectionId: ++this.connectionsOpened,
       remoteAddress,
-      principal: this.authenticator.atOpening(certificateName),
+      principal,
       admit: (session: Session, principal: Principal) => this.connections.admit(session, principal),
       onAuthenticated: (session: Session) => this.connections.authenticated(session),
       onEnd: (session: Session) => this.onEnd(session),

@@ -13,6 +13,7 @@ const closeCodeByError: Partial<Record<ErrorName, number>> = {
   IDLE_TIMEOUT: closeCodes.timeout,
   SASL_AUTHENTICATION_FAILED: closeCodes.unauthenticated,
   CONNECTION_CLOSED: closeCodes.down,
+  NO_MAJORITY: closeCodes.down,
   NOT_LEADER_OR_FOLLOWER: closeCodes.down,
   SHUTTING_DOWN: closeCodes.down,
   THROTTLING_QUOTA_EXCEEDED: closeCodes.slow,

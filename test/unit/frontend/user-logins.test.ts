@@ -53,6 +53,21 @@ describe('logins of users', () => {
     for (const text of [token, ticket]) expect(() => authenticator.authenticate(text)).to.throw('expired at')
   })
 
+  it('trusts only the admins of the tokens file while the rows may be stale', async () => {
+    set({ name: 'shop', tokens: [stored], certificateNames: ['shop.example'] })
+    const ticket = await signTicket({ token, stream: 'a' })
+    const before = authenticator.authenticate(token)
+    authenticator.takeChange()
+    authenticator.isStale = () => true
+    expect([authenticator.takeChange(), authenticator.takeChange()]).to.deep.equal([true, false])
+    expect(authenticator.again(before)).to.equal(undefined)
+    expect(authenticator.whyEnded(before)).to.include({ name: 'NO_MAJORITY', retriable: true })
+    for (const text of [token, ticket]) expect(() => authenticator.authenticate(text)).to.throw('maxAccessAgeMs')
+    expect(() => authenticator.atOpening('shop.example')).to.throw('maxAccessAgeMs')
+    expect(authenticator.atOpening(undefined)).to.equal(nobody)
+    expect(authenticator.again(authenticator.authenticate(root.token))!.name).to.equal('root')
+  })
+
   it('lets no row lock out the admin of the tokens file, or pose as it', async () => {
     set({ name: 'root', disabled: true, tokens: [stored], passwords: await userSecrets.hashPassword('x') })
     set({ name: 'other', tokens: [{ ...stored, tokenHash: root.tokenHash }], certificateNames: ['root.example'] })

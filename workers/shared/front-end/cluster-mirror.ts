@@ -41,10 +41,13 @@ export class ClusterMirror<View extends ClusterView = ClusterView> implements To
     this.main = main
     this.current = MetadataImage.parse(new Uint8Array(image))
     this.view = view
-    const minority = () => this.view!.minority
+    const latest = () => this.view!
     this.leaders = view && {
       get minority() {
-        return minority()
+        return latest().minority
+      },
+      get isAccessStale() {
+        return latest().isAccessStale
       },
       of: (setId) => this.view!.sets[setId] ?? noLeader,
       isUp: (id) => this.view!.brokers.some(({ brokerId, isUp }) => brokerId === id && isUp),

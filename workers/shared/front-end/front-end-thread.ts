@@ -117,6 +117,7 @@ export abstract class FrontEndThread<
     const audit = new AuditTrail(log, eventLoop.nowMs)
     this.tokens = settings.tokens && new TokenTable(settings.tokens, tokenHashing)
     this.authenticator = new Authenticator(this.tokens, eventLoop.timeMs, undefined, () => cluster.image().rows)
+    this.authenticator.isStale = () => cluster.leaders?.isAccessStale === true
     this.authenticator.takeChange()
     this.services = this.createServices(audit)
     this.traffic = new TrafficAudit(this.services.accounts, audit)

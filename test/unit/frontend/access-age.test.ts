@@ -1,0 +1,58 @@
+/**
+ * When a broker stops trusting its users and ACLs, with a clock that the test owns.
+ * Runs on: the test process.
+ */
+import { expect } from 'chai'
+import { LeaderTable } from '#core/cluster/reports/leader-table.js'
+import { AccessAgeMonitor } from '#src/broker/cluster/access-age-monitor.js'
+
+function brokerWith(maxAccessAgeMs: number) {
+  const config = { brokerId: 0, electionTimeoutMs: 400, maxAccessAgeMs }
+  const leaders = new LeaderTable()
+  const quorum = { hasLeader: true, commitIndex: 7, lastIndex: 7 }
+  const describeQuorum = async () => {
+    if (!quorum.hasLeader) throw new Error('no leader')
+    return { ...quorum, members: [{ brokerId: 0, lastIndex: quorum.lastIndex }] } as never
+  }
+  const log = { info: () => undefined, warn: () => undefined }
+  const monitor = new AccessAgeMonitor({ config, log, leaders, isCaughtUp: () => true, describeQuorum }, 0)
+  let nowMs = 0
+  const isStaleAfter = async (seconds: number, stepMs = 1000): Promise<boolean> => {
+    for (const untilMs = nowMs + seconds * 1000; nowMs < untilMs; ) {
+      monitor.review((nowMs += stepMs))
+      await new Promise((resolve) => setImmediate(resolve))
+    }
+    return leaders.isAccessStale
+  }
+  return { config, quorum, isStaleAfter }
+}
+
+describe('the age of users and ACLs', () => {
+  it('has no limit by default, and one that is set later keeps the clients', async () => {
+    const { config, quorum, isStaleAfter } = brokerWith(0)
+    quorum.hasLeader = false
+    expect([await isStaleAfter(0), await isStaleAfter(100)]).to.eql([false, false])
+    config.maxAccessAgeMs = 10_000
+    expect([await isStaleAfter(10), await isStaleAfter(1)]).to.eql([false, true])
+  })
+
+  it('is too high from the start until the first contact', async () => {
+    const { isStaleAfter } = brokerWith(10_000)
+    expect([await isStaleAfter(0), await isStaleAfter(1), await isStaleAfter(30)]).to.eql([true, false, false])
+  })
+
+  it('grows while the broker lacks committed entries, although it reaches the leader', async () => {
+    const { quorum, isStaleAfter } = brokerWith(10_000)
+    await isStaleAfter(1)
+    quorum.commitIndex++
+    expect([await isStaleAfter(10), await isStaleAfter(1)]).to.eql([false, true])
+    quorum.lastIndex++
+    expect(await isStaleAfter(1)).to.equal(false)
+  })
+
+  it('is not renewed by what a leader says right after a pause', async () => {
+    const { isStaleAfter } = brokerWith(10_000)
+    await isStaleAfter(1)
+    expect([await isStaleAfter(60, 60_000), await isStaleAfter(1), await isStaleAfter(1)]).to.eql([true, true, false])
+  })
+})
