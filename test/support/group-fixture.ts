@@ -98,7 +98,11 @@ export class GroupFixture {
   writtenBytes = 0
   private lastCallId = 0
   private readonly replies = new Map<number, MachineReply>()
-  private readonly options: { readonly offsetsRetentionMs?: number; readonly largestBatchBytes?: number }
+  private readonly options: {
+    readonly offsetsRetentionMs?: number
+    readonly kafkaInitialRebalanceDelayMs?: number
+    readonly largestBatchBytes?: number
+  }
 
   constructor(options: GroupFixture['options'] = {}) {
     this.options = options

@@ -74,6 +74,9 @@ export const brokerConfigTable = {
     'Create a missing topic when a Kafka client asks for it and has the right to create it.'),
   kafkaDefaultPartitions: integerRow(1, 1, 10_000, 'count',
     'The partitions of a topic that a Kafka client creates without giving a number.'),
+  kafkaInitialRebalanceDelayMs: integerRow(0, 0, 2 ** 31 - 1, 'ms',
+    'How long an empty classic group of Kafka clients waits for more members before it assigns partitions. Each new '
+    + 'member restarts the wait, up to the rebalance timeout. Kafka calls it `group.initial.rebalance.delay.ms`.'),
   rack: stringRow('',
     'Where the broker stands, such as a zone. The copies of a partition go to different racks where possible.'),
   clusterSlots: integerRow(0, 0, 64, 'count',

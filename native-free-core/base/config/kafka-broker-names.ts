@@ -9,6 +9,7 @@ export const brokerKeysByKafkaName = {
   'auto.create.topics.enable': 'kafkaAutoCreateTopics',
   'broker.rack': 'rack',
   'fetch.max.bytes': 'maxFetchBytes',
+  'group.initial.rebalance.delay.ms': 'kafkaInitialRebalanceDelayMs',
   'max.connections': 'maxConnections',
   'num.partitions': 'kafkaDefaultPartitions',
   'producer.id.expiration.ms': 'producerIdExpirationMs',

@@ -38,6 +38,8 @@ export interface GroupHost {
   readonly patterns: Pick<PatternCache, 'add' | 'remove'>
   /** The wall clock, and the steady clock for deadlines. */
   readonly clock: { readonly nowMs: number; readonly steadyMs: number }
+  /** How long an empty classic group waits for more members. */
+  readonly initialDelayMs: number
   /** The member's assignment has changed. */
   notify(member: Listener): void
   /** The member's deadline may be earlier than before. */

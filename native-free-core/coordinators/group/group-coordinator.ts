@@ -101,18 +101,19 @@ export class GroupCoordinator implements Machine {
   constructor(
     topics: TopicView,
     budget: SharedBudget,
-    { offsetsRetentionMs }: Pick<BrokerConfig, 'offsetsRetentionMs'>,
+    config: Pick<BrokerConfig, 'offsetsRetentionMs' | 'kafkaInitialRebalanceDelayMs'>,
     largestBatchBytes = () => Number.POSITIVE_INFINITY,
     queueBudget = new SharedBudget(budget.size / 2),
   ) {
     const { journal, clock, notifier, deadlines } = this
     this.topics = topics
-    this.retentionMs = offsetsRetentionMs
+    this.retentionMs = config.offsetsRetentionMs
     this.patterns = new PatternCache(topics, clock)
     this.store = new GroupStore(topics, journal, budget, (id) => ({
       journal,
       patterns: this.patterns,
       clock,
+      initialDelayMs: config.kafkaInitialRebalanceDelayMs,
       notify: (member) => notifier.markChanged(id, member),
       watch: (member) => deadlines.watch(member, id),
       watchClassic: (classic, atMs) => this.classicDeadlines.watch(classic, id, atMs),

@@ -141,7 +141,8 @@ export const differences: readonly Difference[] = [
   {
     subject: 'Joining a group',
     behaviour:
-      'A new member gets its id without a second request, and a new group starts without waiting 3 s for more. ' +
+      'A new member gets its id without a second request, and a new group starts without waiting 3 s for more: ' +
+      "`group.initial.rebalance.delay.ms` is the broker's `kafkaInitialRebalanceDelayMs`, and 0 by default. " +
       'KIP-848 members send a heartbeat every 2 s, and every 250 ms in a handover.',
     reason: 'Rebalances end sooner. kafka-python needs [one more call](clients.md#kafka-python) for that.',
     lines: [

@@ -30,7 +30,7 @@ export function memberCodeOf(error: unknown): number {
 
 export const joinGroup: KafkaApi<messages.JoinGroupRequest, messages.JoinGroupResponse> = {
   message: messages.joinGroupMessage,
-  note: 'A new member gets its id without a second request, and a new group starts without a delay.',
+  note: 'A new member gets its id without a second request, and by default a new group starts without a delay.',
   async handle(request, call) {
     const { sessionTimeoutMs, protocolType, protocols } = request
     const coordinator = new CoordinatorClient(call, request.groupId)

@@ -31,6 +31,8 @@ export class ClassicMembership {
   /** The members that the rebalance still waits for. */
   private readonly awaited = new Set<ClassicMember>()
   private phaseEndMs = never
+  /** While a group that was empty waits for more members: until when. `phaseEndMs` ends the wait too. */
+  private delayEndMs = never
   private isGenerationAssigned: boolean
   private membersBytes = 0
   /** What the log holds, for checkpoints. */
@@ -69,7 +71,7 @@ export class ClassicMembership {
   }
 
   get deadlineMs(): number {
-    let deadlineMs = this.phaseEndMs
+    let deadlineMs = Math.min(this.phaseEndMs, this.delayEndMs)
     for (const member of this.members.values()) deadlineMs = Math.min(deadlineMs, member.sessionEndMs)
     return deadlineMs
   }
@@ -88,6 +90,13 @@ export class ClassicMembership {
   /** Adds a member. It inherits the place of the last one with its instance id. */
   admit(id: string, facts: ClassicFacts, protocolType: string): ClassicMember {
     const member = new ClassicMember(id, facts)
+    const { initialDelayMs, clock } = this.host
+    if (initialDelayMs > 0 && (this.members.size === 0 || this.delayEndMs !== never)) {
+      // A new group began its first phase without members, and so without a timeout.
+      if (this.members.size === 0) this.phaseEndMs = clock.steadyMs + facts.rebalanceTimeoutMs
+      this.delayEndMs = clock.steadyMs + initialDelayMs
+      this.host.watchClassic(this, this.delayEndMs)
+    }
     const predecessor = this.instances.get(facts.instanceId)
     if (predecessor !== undefined) {
       member.generation = predecessor.generation
@@ -136,6 +145,7 @@ export class ClassicMembership {
   expire(): void {
     const { steadyMs } = this.host.clock
     for (const member of this.members.values()) if (member.sessionEndMs <= steadyMs) this.remove(member)
+    if (this.delayEndMs <= steadyMs) this.delayEndMs = never
     if (this.phaseEndMs > steadyMs) return
     if (this.current.phase === 'syncing') return this.remove(this.members.get(this.current.leader)!)
     // A static member keeps its place until its session ends, but the others go on without it.
@@ -146,7 +156,8 @@ export class ClassicMembership {
 
   /** Ends a step: passes the barrier if all members have joined, and writes at most one record. */
   settle(): void {
-    if (this.current.phase === 'joining' && this.awaited.size === 0) this.nextGeneration()
+    const isDelayed = this.delayEndMs !== never && this.members.size > 0
+    if (this.current.phase === 'joining' && this.awaited.size === 0 && !isDelayed) this.nextGeneration()
     if (this.mustSave) this.save()
   }
 
@@ -160,6 +171,7 @@ export class ClassicMembership {
   private nextGeneration(): void {
     const { current, members, awaited } = this
     const joined = [...members.values()].filter((member) => !awaited.has(member))
+    this.delayEndMs = never
     current.generation++
     current.protocol = this.votes.winner(members.values())
     if (!joined.some(({ id }) => id === current.leader)) current.leader = joined[0]?.id ?? ''
