@@ -52,19 +52,19 @@ export function countLane(lane: Lane, ledger: Ledger, records: readonly Held[], 
     if (places.length > 0 && mayRepeat) storedAgain++
     else if (places.length > 0) note('repeated', id)
     placesById.set(id, [...places, placeOf(record)])
-    // The flow merges partitions, so only countFlow knows its order.
-    const isOrdered = !mayRepeat && !record.value.includes('"count"')
+    const isOrdered = !mayRepeat && lane.promise !== 'merged'
     if (isOrdered && id < (lastIdByKey.get(record.key) ?? -1)) note('out of order', id)
     lastIdByKey.set(record.key, id)
   }
   let acknowledged = 0
+  const hasPlaces = lane.promise !== 'derived' && lane.promise !== 'merged'
   for (const [id, place] of ledger.places.entries()) {
     if (place === undefined) continue
     acknowledged++
     const places = placesById.get(id)
     const isReplaced = lane.promise === 'latest' && id < (lastIdByKey.get(`key-${id % keyCount}`) ?? -1)
     if (places === undefined && !isReplaced) note('lost', id)
-    if (places !== undefined && lane.promise !== 'derived' && !places.includes(place)) note('moved', id)
+    if (places !== undefined && hasPlaces && !places.includes(place)) note('moved', id)
     if (lane.isRead && ledger.readAtMs[id] === undefined) note('never read', id)
   }
   for (const [id, atMs] of ledger.readAtMs.entries()) {

@@ -25,10 +25,10 @@ export class Disk {
     await run(['mount', '-o', 'loop,noinit_itable', image, this.mountPoint])
   }
 
-  /** Another program takes all the space at once, the broker's reserve included. */
-  async fill(): Promise<void> {
+  /** Another program takes all other space at once. */
+  async fill(leftBytes: number): Promise<void> {
     const { bavail, bsize } = statfsSync(this.mountPoint)
-    await run(['fallocate', '-l', `${bavail * bsize}`, this.ballast]).catch((error: Error) => {
+    await run(['fallocate', '-l', `${bavail * bsize - leftBytes}`, this.ballast]).catch((error: Error) => {
       // The broker has written meanwhile. The ballast keeps what it got.
       if (!error.message.includes('No space left')) throw error
     })

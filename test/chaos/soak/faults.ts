@@ -40,6 +40,12 @@ async function cut({ site, hold }: Scene, cuts: readonly Cut[]): Promise<void> {
   site.cluster.network.cut([])
 }
 
+async function fill({ site, victim, hold }: Scene, leftBytes: number): Promise<void> {
+  await site.disks[victim]!.fill(leftBytes)
+  await hold()
+  await site.disks[victim]!.free()
+}
+
 async function stop({ cluster }: Site, host: number): Promise<void> {
   const code = await cluster.kill(host, 'SIGTERM')
   if (code !== 0) throw new Error(`broker ${host} stopped with code ${code}`)
@@ -124,13 +130,16 @@ export const faults = {
   'cut-from-all': { perYear: 4, play: (scene) => cut(scene, between([scene.victim], [...scene.others, 'clients'])) },
   'cut-from-peers': { perYear: 4, play: (scene) => cut(scene, between([scene.victim], scene.others)) },
   'broken-link': { perYear: 4, play: (scene) => cut(scene, between([scene.victim], scene.others.slice(0, 1))) },
+  'disk-at-reserve': { perYear: 2, play: (scene) => fill(scene, 350 * 2 ** 20) },
   'full-disk': {
     perYear: 2,
     restarts: true,
-    async play({ site, victim, hold }) {
-      await site.disks[victim]!.fill()
-      await hold()
-      await site.disks[victim]!.free()
+    async play(scene) {
+      const { site, victim } = scene
+      await fill(scene, 0)
+      // After a failed write, the broker asks for a restart. Its shard is offline, so it may stop with an error.
+      await site.cluster.kill(victim, 'SIGTERM')
+      site.cluster.start(victim)
     },
   },
   'replaced-disk': {

@@ -17,8 +17,9 @@ export interface Lane {
    * - `retried`: the same, but its producer isn't idempotent, so a fault may store a record again.
    * - `latest`: the latest record of each key.
    * - `derived`: each record once, at any place.
+   * - `merged`: the same, and in any order.
    */
-  readonly promise: 'log' | 'retried' | 'latest' | 'derived'
+  readonly promise: 'log' | 'retried' | 'latest' | 'derived' | 'merged'
 }
 
 export const keyCount = 500
@@ -32,7 +33,7 @@ export const lanes = {
   librdkafka: { ...usual, topic: 'shop.librdkafka', probes: 'kafka', promise: 'retried' },
   tiered: { ...usual, topic: 'shop.tiered', perSecond: 60, valueBytes: 1000, isRead: false },
   compacted: { ...usual, topic: 'shop.compacted', perSecond: 40, isRead: false, promise: 'latest' },
-  flow: { ...usual, topic: 'shop.counts', promise: 'derived' },
+  flow: { ...usual, topic: 'shop.counts', promise: 'merged' },
   connector: { ...usual, topic: 'shop.public.rows', promise: 'derived' },
   queue: { ...usual, topic: 'shop.jobs' },
 } as const satisfies Record<string, Lane>
