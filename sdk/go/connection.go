@@ -30,6 +30,7 @@ type connection struct {
 	tokens  tokenSource
 	logger  *slog.Logger
 	outage  atomic.Bool // a retry was logged, and no broker has answered since
+	heardAt atomic.Pointer[time.Time]
 }
 
 // An attempt is one try of a call, at one broker.
@@ -45,6 +46,7 @@ func (a *attempt) progress() {
 	a.progressed = true
 	c := a.conn
 	c.outage.Store(false)
+	c.heardAt.Store(new(time.Now()))
 	if !c.config.noDiscovery && !a.asked.Swap(true) {
 		if token := *c.tokens.current.Load(); token == "" || !c.exposesToken(a.address) {
 			go c.discover(context.Background(), a.broker, token)
@@ -89,12 +91,18 @@ func (c *connection) retry(ctx context.Context, what string, call func(context.C
 }
 
 func (a *attempt) run(ctx context.Context, token *string, call func(context.Context, *attempt) error) error {
-	if err := a.conn.verify(ctx, a.visit, token); err != nil {
-		return err
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	scope := a.calls.Load().ctx
+	defer context.AfterFunc(scope, func() { cancel(silenceError()) })()
+	err := a.conn.verify(ctx, a.visit, token)
+	if err == nil {
+		err = call(a.conn.withHeaders(ctx, *token), a)
 	}
-	ctx, cancel := context.WithCancel(a.conn.withHeaders(ctx, *token))
-	defer cancel()
-	return call(ctx, a)
+	if scope.Err() != nil && errors.Is(err, context.Canceled) {
+		return silenceError()
+	}
+	return err
 }
 
 // withHeaders replaces any metadata that the program has attached for other services.

@@ -41,9 +41,10 @@ func dial(ctx context.Context, list string, settings *config) (*connection, erro
 		return nil, err
 	}
 	c := &connection{
-		config: settings,
-		tokens: tokenSource{fetch: settings.token, fetching: make(semaphore, 1)},
-		logger: cmp.Or(settings.logger, slog.Default()),
+		config:  settings,
+		brokers: brokerList{done: make(chan struct{})},
+		tokens:  tokenSource{fetch: settings.token, fetching: make(semaphore, 1)},
+		logger:  cmp.Or(settings.logger, slog.Default()),
 	}
 	if tlsConfig != nil || slices.ContainsFunc(addresses, func(a address) bool { return a.tls }) {
 		c.tls = credentials.NewTLS(tlsConfig)
@@ -55,6 +56,8 @@ func dial(ctx context.Context, list string, settings *config) (*connection, erro
 		c.brokers.close()
 		return nil, err
 	}
+	c.heardAt.Store(new(time.Now()))
+	go c.watch()
 	return c, nil
 }
 
@@ -122,7 +125,9 @@ func (c *connection) newBroker(a address) (*broker, error) {
 	if err != nil {
 		return nil, usageError("Check the address and the TLS options.", "%s: %w", a.hostPort, err)
 	}
-	return &broker{address: a, channel: channel}, nil
+	b := &broker{address: a, channel: channel}
+	b.calls.Store(newCallScope())
+	return b, nil
 }
 
 // check asks whether the broker is serving. If the answer is slow or no connection comes up, it probes the port.

@@ -23,6 +23,7 @@ type broker struct {
 	address
 	channel *grpc.ClientConn
 	learned bool
+	calls   atomic.Pointer[callScope]
 }
 
 // A visit lasts from one move to the next.
@@ -36,6 +37,7 @@ type visit struct {
 type brokerList struct {
 	current atomic.Pointer[visit]
 	closed  atomic.Bool
+	done    chan struct{} // closed with the client
 
 	mu        sync.Mutex // guards the rest, and changes of the above
 	all       []*broker
@@ -85,7 +87,9 @@ func (l *brokerList) isOf(clusterID string) bool {
 func (l *brokerList) close() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.closed.Store(true)
+	if !l.closed.Swap(true) {
+		close(l.done)
+	}
 	for _, b := range l.all {
 		_ = b.channel.Close() // fails only if it is closed already
 	}

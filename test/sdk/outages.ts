@@ -3,10 +3,11 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
+import type { LocalBroker } from '#src/tools/local-cluster/local-broker.js'
 import { until } from '../support/until.js'
 import type { ConnectionPlan } from '../support/tcp-proxy.js'
 import { expectCopiedOnce, expectProcessed, expectReadOnce, expectStoredOnce, untilCommitted } from './guarantees.js'
-import type { Sdk } from './sdk.js'
+import type { Driver, Sdk } from './sdk.js'
 import { numbers, Stage } from './stage.js'
 
 const cuts = 9
@@ -67,6 +68,17 @@ export async function transformThroughCuts(sdk: Sdk): Promise<void> {
 }
 
 export async function killedBroker(sdk: Sdk): Promise<void> {
+  await throughLostBroker(sdk, (broker) => broker.kill())
+}
+
+/** The library's own pings would end the calls too, but only after 15 s, and without this warning. */
+export async function frozenBroker(sdk: Sdk): Promise<void> {
+  for (const driver of await throughLostBroker(sdk, (broker) => broker.freeze())) {
+    expect(driver.stderr).to.include('silent while another one answers')
+  }
+}
+
+async function throughLostBroker(sdk: Sdk, lose: (broker: LocalBroker) => unknown): Promise<Driver[]> {
   const { stage, cluster } = await Stage.cluster(6)
   const producer = sdk.drive(`produce ${stage.grpc} tasks`)
   const subscriber = sdk.drive(`subscribe ${stage.grpc} tasks`)
@@ -79,13 +91,14 @@ export async function killedBroker(sdk: Sdk): Promise<void> {
   for (let round = 0; round < 20; round++) {
     producer.send(numbers(producer.sent.length, 100))
     // All drivers use the first address.
-    if (round === 10) await cluster.brokers[0]!.kill()
+    if (round === 10) await lose(cluster.brokers[0]!)
     await producer.untilAnswered(producer.sent.length - 100)
   }
   await expectStoredOnce(stage, producer)
   await expectReadOnce(stage, subscriber)
   await expectProcessed(stage, consumer, 'workers')
   await expectCopiedOnce(stage, transformer, 'copiers')
+  return [producer, subscriber, consumer, transformer]
 }
 
 /** What the program sent on its old call arrives late. That must not end the member, which has moved on. */

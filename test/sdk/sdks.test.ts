@@ -9,6 +9,7 @@ import { crashingRecord, large, poisonInConsume, poisonInTransform, refusedBySch
 import { compression, failedConnect, oneAddress } from './connecting.js'
 import {
   consumeThroughCuts,
+  frozenBroker,
   frozenConnection,
   killedBroker,
   produceThroughCuts,
@@ -36,6 +37,7 @@ const scenarios = {
   'transforms exactly once through cut connections': transformThroughCuts,
   'transforms waiting deliveries together': transformBacklog,
   'keeps these guarantees when its broker is killed': killedBroker,
+  'keeps them when its broker freezes, and leaves that broker': frozenBroker,
   'keeps its place in the group when its connection freezes': frozenConnection,
   'hands partitions over in a rebalance, without a repeat or two owners': rebalance,
   'retries a failing record, makes it a dead letter, and takes it back': poisonInConsume,

@@ -29,6 +29,15 @@ impl Brokers {
         self.current = (self.current + 1) % self.endpoints.len();
     }
 
+    /// The second may be the current broker under another name.
+    pub fn beginning_with_current(&self) -> Vec<Endpoint> {
+        [&self.endpoints[self.current..], &self.endpoints[..self.current]].concat()
+    }
+
+    pub fn move_to(&mut self, endpoint: Endpoint) {
+        self.current = self.find_or_add(endpoint);
+    }
+
     /// Replaces the learned brokers, unless there are none. The one in use stays.
     pub fn learn(&mut self, learned: Vec<Endpoint>) {
         if learned.is_empty() {

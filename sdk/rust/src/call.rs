@@ -60,17 +60,23 @@ impl<M: Method> Body<M> {
         grpc.ready().await.map_err(|error| Error::broken(root_cause(&error)))?;
         let request = Request::from_parts(metadata, Default::default(), self.0);
         let response = grpc.streaming(request, http::uri::PathAndQuery::from_static(M::PATH), BytesCodec).await;
-        Ok(Responses(response.map_err(Error::from_status)?.into_inner(), PhantomData))
+        Ok(Responses(response.map_err(Error::from_status)?.into_inner(), CancellationToken::new(), PhantomData))
     }
 }
 
 /// The broker's side of a call.
-pub struct Responses<M>(Streaming<Bytes>, PhantomData<M>);
+pub struct Responses<M>(Streaming<Bytes>, CancellationToken, PhantomData<M>);
 
 impl<M: Method> Responses<M> {
+    /// Makes the call fail when `abandoned` is cancelled.
+    pub fn until(self, abandoned: CancellationToken) -> Self {
+        Self(self.0, abandoned, PhantomData)
+    }
+
     /// Returns `None` when the call has ended without an error. Cancel safe.
     pub async fn next(&mut self) -> Result<Option<M::Response>> {
-        let message = self.0.message().await.map_err(Error::from_status)?;
+        let message = self.1.run_until_cancelled(self.0.message()).await.ok_or_else(Error::silent)?;
+        let message = message.map_err(Error::from_status)?;
         message.map(Message::decode).transpose().map_err(|error| Error::unexpected(error.to_string()))
     }
 

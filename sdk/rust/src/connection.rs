@@ -18,7 +18,7 @@ use crate::proto::{self, Method};
 use crate::retry::Retry;
 use crate::token::Token;
 use crate::trace::Tracer;
-use crate::{Code, Compression, Error, ErrorKind, Result, health, lock};
+use crate::{Code, Compression, Error, ErrorKind, Result, health, lock, silence};
 
 pub const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 pub const CALL_TIMEOUT: Duration = Duration::from_secs(30);
@@ -45,6 +45,7 @@ pub struct Connection {
     route: Mutex<Option<Route>>,
     /// The latest error that was retried, until any call succeeds.
     outage: Mutex<Option<Error>>,
+    pub heard_at: Mutex<Instant>,
     /// The client has one hold until it is closed, and each worker of a queue has one.
     holds: AtomicUsize,
     is_closed: AtomicBool,
@@ -64,7 +65,9 @@ impl Drop for Hold {
 
 #[derive(Clone)]
 pub struct Route {
-    channel: Channel,
+    pub channel: Channel,
+    /// Breaks off its calls when the broker has fallen silent.
+    abandoned: CancellationToken,
     pub terms: Terms,
 }
 
@@ -91,13 +94,15 @@ impl Connection {
         let connection = Arc::new(Self {
             options,
             brokers: Mutex::new(Brokers::new(endpoints, index)),
-            route: Mutex::new(Some(Route { channel, terms })),
+            route: Mutex::new(Some(Route { channel, abandoned: CancellationToken::new(), terms })),
             outage: Mutex::default(),
+            heard_at: Mutex::new(Instant::now()),
             holds: AtomicUsize::new(1),
             is_closed: AtomicBool::new(false),
             closing: CancellationToken::new(),
             tracer: Tracer::global(),
         });
+        tokio::spawn(silence::watch(Arc::downgrade(&connection)));
         if let Some(lookup) = connection.discover() {
             let latest = Instant::now() + DISCOVERY_WAIT;
             let _ = timeout_at(deadline.unwrap_or(latest).min(latest), lookup).await;
@@ -140,7 +145,8 @@ impl Connection {
         lock(&self.route).clone().ok_or_else(Error::closed)
     }
 
-    pub async fn start<M: Method>(&self, Route { channel, terms }: Route, body: Body<M>) -> Result<Responses<M>> {
+    pub async fn start<M: Method>(&self, route: Route, body: Body<M>) -> Result<Responses<M>> {
+        let Route { channel, abandoned, terms } = route;
         let mut metadata = self.options.metadata.clone();
         if [proto::PutKeyRequest::PATH, proto::AppendStreamRequest::PATH].contains(&M::PATH) {
             self.tracer.inject(&mut metadata);
@@ -148,7 +154,8 @@ impl Connection {
         if let Some(authorization) = terms.authorization {
             metadata.insert("authorization", authorization);
         }
-        body.send(channel, metadata, terms.compression).await
+        let responses = abandoned.run_until_cancelled(body.send(channel, metadata, terms.compression)).await;
+        Ok(responses.ok_or_else(Error::silent)??.until(abandoned))
     }
 
     pub fn outage(&self) -> Option<Error> {
@@ -169,12 +176,35 @@ impl Connection {
                 return;
             }
             brokers.advance();
-            route.channel = brokers.current().connect_lazy();
-            route.terms.moves += 1;
-            route.terms.address = address::of(brokers.current()).into();
-            route.terms.compression = self.options.compression;
+            self.turn(route, brokers.current());
         }
         self.discover();
+    }
+
+    pub fn endpoints_from_current(&self) -> Vec<Endpoint> {
+        lock(&self.brokers).beginning_with_current()
+    }
+
+    /// Moves to the witness and breaks off the silent broker's calls, unless one has just moved on.
+    pub fn abandon(self: &Arc<Self>, silent: &Route, witness: Endpoint) {
+        {
+            let (mut route, mut brokers) = (lock(&self.route), lock(&self.brokers));
+            let Some(route) = route.as_mut().filter(|route| route.terms.moves == silent.terms.moves) else { return };
+            self.turn(route, &witness);
+            brokers.move_to(witness.clone());
+        }
+        let (from, to) = (&silent.terms.address, address::of(&witness));
+        tracing::warn!("leaving {from} for {to}: silent while another one answers");
+        silent.abandoned.cancel();
+        self.discover();
+    }
+
+    fn turn(&self, route: &mut Route, to: &Endpoint) {
+        route.channel = to.connect_lazy();
+        route.abandoned = CancellationToken::new();
+        route.terms.moves += 1;
+        route.terms.address = address::of(to).into();
+        route.terms.compression = self.options.compression;
     }
 
     /// Lasts until the next move, because the next broker may be newer.

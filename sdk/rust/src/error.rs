@@ -120,6 +120,10 @@ impl Error {
         Self::new(Code::FailedPrecondition, "USAGE", "the client is closed", "Connect again.")
     }
 
+    pub(crate) fn silent() -> Self {
+        Self::broken("the broker has fallen silent")
+    }
+
     pub(crate) fn broken(reason: impl AsRef<str>) -> Self {
         Self(Arc::new(Details::broken(reason.as_ref())))
     }

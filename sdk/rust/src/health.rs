@@ -45,6 +45,11 @@ pub async fn first_serving(
     Err(Error::new(Code::Unavailable, name, format!("can't connect to {}", causes.join(", ")), &remedy))
 }
 
+pub async fn is_serving(channel: Channel, metadata: &MetadataMap) -> bool {
+    let call = Body::single(&proto::HealthCheckRequest {}).send(channel, metadata.clone(), Compression::None);
+    async { call.await?.single().await }.await.is_ok_and(|health| health.status == proto::SERVING)
+}
+
 async fn check(endpoint: &Endpoint, metadata: &MetadataMap, limit: Duration) -> Result<Channel, String> {
     let channel = endpoint.connect_lazy();
     let call = Body::single(&proto::HealthCheckRequest {}).send(channel.clone(), metadata.clone(), Compression::None);

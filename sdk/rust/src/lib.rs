@@ -17,6 +17,7 @@ mod queue;
 mod reader;
 mod record;
 mod retry;
+mod silence;
 mod streams;
 mod subscription;
 mod tls;

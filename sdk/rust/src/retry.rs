@@ -3,12 +3,12 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::time::{sleep, timeout};
+use tokio::time::{Instant, sleep, timeout};
 
 use crate::call::{Body, Responses};
 use crate::connection::{Connection, Terms};
 use crate::proto::Method;
-use crate::{Code, Compression, Error, ErrorKind, Result};
+use crate::{Code, Compression, Error, ErrorKind, Result, lock};
 
 const MIN_PAUSE: Duration = Duration::from_millis(50);
 const MAX_PAUSE: Duration = Duration::from_secs(1);
@@ -87,6 +87,7 @@ impl Retry {
     /// Notes progress, which ends an outage.
     pub fn succeeded(&mut self) {
         self.connection.set_outage(None);
+        *lock(&self.connection.heard_at) = Instant::now();
         self.reset();
     }
 

@@ -104,10 +104,12 @@ class Retrier:
         except UnavailableError as cause:
             error = cause
         except asyncio.CancelledError:
-            # Closing the connection cancels its calls.
+            # Closing the connection cancels its calls, and so does leaving a silent broker.
             if self._connection.is_closed and not is_cancelling():
                 raise closed() from None
-            raise
+            if is_cancelling() or self._connection.last_abandoning_move <= self._route[0]:
+                raise
+            error = broken("the broker has fallen silent")
         finally:
             if self._call is not None:
                 self._call.cancel()

@@ -1,6 +1,7 @@
 """The channels to the brokers, the choice among them, and the current token."""
 
 import asyncio
+import logging
 import os
 import re
 from collections.abc import Iterable
@@ -15,8 +16,11 @@ from .._types import TLS
 from .._version import __version__
 from .address import DEFAULT_PORT, Address, parse_addresses, parse_learned
 from .credentials import TokenSource, channel_credentials, read_token
-from .health import HEALTH_SECONDS, check_address
+from .health import HEALTH_SECONDS, check_address, check_health
 from .options import Options
+from .silence import MAX_WITNESSES, PING_AFTER_SECONDS, find_witness, pause_before_ping
+
+log = logging.getLogger("streambus")
 
 _OPTIONS: dict[str, int | str] = {
     "grpc.primary_user_agent": f"streambus-python/{__version__}",
@@ -67,6 +71,10 @@ class Connection:
         self._failed_at: float | None = None
         self._lookup: asyncio.Task[None] | None = None
         self._moves_at_lookup = -1
+        self._heard_at = monotonic()
+        self._watch: asyncio.Task[None] | None = None
+        # The number of the last move that left a silent broker, and cancelled its calls.
+        self.last_abandoning_move = 0
 
     @property
     def channel(self) -> Channel:
@@ -100,6 +108,7 @@ class Connection:
         else:
             raise self._unreachable("; ".join(causes))
         self.note_progress()
+        self._watch = asyncio.create_task(self._leave_silent_brokers())
         if self._lookup:
             left = deadline - monotonic() if seconds else _FIRST_LOOKUP_SECONDS
             await asyncio.wait([self._lookup], timeout=min(left, _FIRST_LOOKUP_SECONDS))
@@ -118,7 +127,7 @@ class Connection:
 
     def note_progress(self) -> None:
         """End the outage. After a move, ask the new broker for the others."""
-        self._failed_at = None
+        self._failed_at, self._heard_at = None, monotonic()
         if self._moves_at_lookup != self.moves and self.options.discovery and not self.is_closed:
             self._moves_at_lookup = self.moves
             if self._lookup:
@@ -133,12 +142,35 @@ class Connection:
 
     async def close(self) -> None:
         self.is_closed = True
-        if self._lookup:
-            self._lookup.cancel()
+        for task in filter(None, (self._lookup, self._watch)):
+            task.cancel()
         for call in list(self.calls):
             call.cancel()
         for channel in list(self._channels.values()):
             await channel.close(None)
+
+    async def _leave_silent_brokers(self) -> None:
+        while True:
+            await asyncio.sleep(pause_before_ping(monotonic() - self._heard_at))
+            silent, moves = self.address, self.moves
+            index = self._addresses.index(silent) if silent in self._addresses else -1
+            # The first of them may be the same broker under another name.
+            others = [*self._addresses[index + 1 :], *self._addresses[: max(0, index)]][:MAX_WITNESSES]
+            if not others or monotonic() - self._heard_at < PING_AFTER_SECONDS:
+                continue
+            ping = check_health(self.channel, self.options.metadata)
+            witness = await find_witness(ping, silent, others, self._serves_new_connection)
+            if witness is None or moves != self.moves:
+                continue
+            log.warning("leaving %s for %s: silent while another one answers", silent, witness)
+            self.address = witness
+            self.last_abandoning_move = self.moves = moves + 1
+            for call in [call for call, address in self.calls.items() if address == silent]:
+                call.cancel()
+
+    async def _serves_new_connection(self, address: Address) -> bool:
+        async with self._create_channel(address) as channel:
+            return await check_health(channel, self.options.metadata) is None
 
     async def _discover(self) -> None:
         asked = self.address

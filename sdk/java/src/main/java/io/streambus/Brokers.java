@@ -99,6 +99,29 @@ final class Brokers {
     return false;
   }
 
+  /** Returns the next few addresses. The first may be the current broker under another name. */
+  synchronized List<Address> others(int max) {
+    int index = all.indexOf(current);
+    return Stream.concat(all.stream().skip(index + 1L), all.stream().limit(Math.max(0, index)))
+        .limit(max)
+        .toList();
+  }
+
+  ManagedChannel unsharedChannel(Address address) {
+    return newChannel.apply(address);
+  }
+
+  /** Moves to the witness and fails the silent broker's calls, unless one has just moved on. */
+  synchronized boolean abandon(Connection.Route silent, Address witness) {
+    if (silent.moves() != moves) {
+      return false;
+    }
+    use(witness);
+    channels.remove(silent.address());
+    silent.channel().shutdownNow();
+    return true;
+  }
+
   synchronized void close() {
     closed = true;
     channels.values().forEach(ManagedChannel::shutdownNow);

@@ -40,6 +40,8 @@ final class Connection {
   final Set<QueueWorker> queueWorkers = ConcurrentHashMap.newKeySet();
   final Set<Feed<?, ?, ?>> feeds = ConcurrentHashMap.newKeySet();
 
+  final SilenceWatch silence;
+
   private final Channels channels;
   private final Brokers brokers;
   private volatile boolean discovers;
@@ -59,12 +61,14 @@ final class Connection {
     this.timeouts = timeouts;
     brokers =
         new Brokers(addresses, address -> channels.create(address, workers), channels::mayGetToken);
+    silence = new SilenceWatch(this, brokers);
   }
 
   /** Finds the first broker that is serving. */
   void open() {
     try {
       brokers.use(new BrokerSearch(this, brokers, channels.usesTls()).run(timeouts.connectMs()));
+      silence.scheduleLook();
     } catch (InterruptedException e) {
       throw StreamBusException.interrupted(e);
     }
@@ -82,7 +86,14 @@ final class Connection {
 
   /** Moves to the next address, unless another call just did. */
   void moveOn(Route failed) {
-    if (brokers.moveOn(failed) && discovers && !closed) {
+    if (brokers.moveOn(failed)) {
+      arrive();
+    }
+  }
+
+  /** Call it after each move. */
+  void arrive() {
+    if (discovers && !closed) {
       Route next = route();
       discover(next);
       workers.schedule(

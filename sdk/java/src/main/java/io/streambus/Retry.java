@@ -54,6 +54,7 @@ final class Retry {
   void reset() {
     warned.set(false);
     connection.outage.set(false);
+    connection.silence.heard();
     failures.set(0);
   }
 }

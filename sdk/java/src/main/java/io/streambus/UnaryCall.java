@@ -91,6 +91,7 @@ final class UnaryCall<Q, R> {
           }
           if (error == null || !error.isOutage()) {
             connection.outage.set(false);
+            connection.silence.heard();
           }
           if (error == null) {
             result.complete(answer);
