@@ -94,6 +94,8 @@ export class Settler {
   finishedRounds = 0
   /** Settle even small amounts until the head reaches this position. */
   private wantedPosition = 0
+  /** Producers wait until the head reaches this position. */
+  private awaitedPosition = 0
   /** Set during a stop, to settle even small amounts. */
   private urgent = false
   private nowMs = 0
@@ -212,7 +214,8 @@ export class Settler {
 
   /** True if nothing is waiting for the round, so commits take priority. */
   private get isCalm(): boolean {
-    return !this.urgent && this.ringSwitch.isEmpty && !this.isUnderPressure
+    const isAwaited = this.options.journal.headPosition < this.awaitedPosition
+    return !this.urgent && !isAwaited && this.ringSwitch.isEmpty && !this.isUnderPressure
   }
 
   /**
@@ -229,6 +232,12 @@ export class Settler {
    */
   settleUpTo(position: number): void {
     this.wantedPosition = Math.max(this.wantedPosition, position)
+  }
+
+  /** Like `settleUpTo`, but the rounds don't give way to commits, because producers are waiting for them. */
+  hurryUpTo(position: number): void {
+    this.settleUpTo(position)
+    this.awaitedPosition = Math.max(this.awaitedPosition, position)
   }
 
   /** Schedules the partition's sync work. Returns the `finishedRounds` at which a recovery point on disk covers it. */

@@ -63,12 +63,13 @@ export const faults = {
   upgrade: {
     perYear: 4,
     isPlanned: true,
-    async play({ site }) {
+    async play({ site, hold }) {
       for (const host of brokerIds) {
         await stop(site, host)
         site.notUpgraded.delete(host)
         site.cluster.start(host)
         await site.cluster.untilHealthy(healingMs)
+        await hold()
       }
     },
   },

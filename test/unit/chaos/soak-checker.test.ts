@@ -98,7 +98,9 @@ describe("the checker of the cluster's soak", () => {
 
   it('lets a folder grow only by its load', () => {
     const overTwoHours = (name: string, endMiB: number) =>
-      judgeDisk(Array.from({ length: 120 }, (_, at) => ({ atMs: at * 60_000, disks: [{ [name]: (endMiB * at) / 120 }] })))
+      judgeDisk(
+        Array.from({ length: 120 }, (_, at) => ({ atMs: at * 60_000, disks: [{ [name]: (endMiB * at) / 120 }] })),
+      )
     expect(overTwoHours('shop.go', 100)).to.deep.equal([])
     expect(overTwoHours('shop.go', 200)).to.have.length(1)
     expect(overTwoHours('shop.tiered', 100)).to.have.length(1)

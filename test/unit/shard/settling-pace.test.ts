@@ -52,6 +52,18 @@ describe('settling', () => {
     expect(seen.maxInFlight).to.be.greaterThan(1)
   })
 
+  it('asks for all at once while a moving partition waits for the round', () => {
+    const one = new OneTopic(seed)
+    one.start({ flush: 'commit' })
+    const seen = watch(one)
+    for (let count = 0; count < 4; count++) one.produce(batchBytes)
+    const { journal, settler } = one.broker.shards[0]!.shard
+    const position = journal.committedPosition
+    settler.hurryUpTo(position)
+    one.broker.until(() => journal.headPosition >= position, 'settle')
+    expect(seen.maxInFlight).to.be.greaterThan(1)
+  })
+
   it('goes on when the clock is set back by an hour', () => {
     const one = new OneTopic(seed)
     one.start({ flush: 'commit' })

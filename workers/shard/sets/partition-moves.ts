@@ -53,6 +53,9 @@ export class PartitionMoves {
       setId === undefined ? [leader] : image.cluster!.sets[setId]!.members.map(({ raftId }) => brokerOfCopy(raftId))
     const groupKey = `${this.slotOf(partition)}/${sources}/${move.phase}`
     this.moving.set(partitionId, { partition, move, groupKey, sources, hasAll: false, settledAt: undefined })
+    // What is settled while the partition is copied needn't be while its producers wait.
+    const { settler, journal } = this.context.shard
+    settler.settleUpTo(journal.committedPosition)
   }
 
   forget(partitionId: number): void {
@@ -130,7 +133,7 @@ export class PartitionMoves {
     const { journal, settler } = this.context.shard
     const asked = new Set<string>()
     for (const one of this.moving.values()) {
-      if (this.hasAll(one)) settler.settleUpTo((one.settledAt ??= journal.committedPosition))
+      if (this.hasAll(one)) settler.hurryUpTo((one.settledAt ??= journal.committedPosition))
       else if (one.partition.isIncoming && !asked.has(one.groupKey)) {
         asked.add(one.groupKey)
         this.askForMore(one, nowMs)
