@@ -1,8 +1,10 @@
 /**
  * Finds the keys that sign requests: in the AWS_ variables, or else through AWS's own chain, an optional package.
+ * Without that package, a pod's role still works.
  * Runs on: the archive worker. Touches: the environment. The chain reads AWS's files and asks AWS's services for roles.
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { PodRole, roleEndpointOf } from './pod-role.js'
 import { S3Failure } from './s3-failure.js'
 
 export interface Credentials {
@@ -32,6 +34,7 @@ export class CredentialSource {
   private readonly deadlineMs: number
   private readonly loadChain: LoadChain
   private chain: Promise<Chain> | undefined
+  private role: PodRole | undefined
 
   constructor(environment: Environment, deadlineMs: number, loadChain: LoadChain = importChain) {
     this.environment = environment
@@ -42,7 +45,7 @@ export class CredentialSource {
   async get(): Promise<Credentials> {
     const accessKeyId = this.variable('AWS_ACCESS_KEY_ID')
     const secretAccessKey = this.variable('AWS_SECRET_ACCESS_KEY')
-    if (accessKeyId === '' && secretAccessKey === '') return this.fromChain()
+    if (accessKeyId === '' && secretAccessKey === '') return this.role?.get() ?? this.fromChain()
     if (accessKeyId === '' || secretAccessKey === '') {
       const missing = accessKeyId === '' ? 'AWS_ACCESS_KEY_ID' : 'AWS_SECRET_ACCESS_KEY'
       throw new S3Failure(`${missing} is not set, although the other key is`, `${setKeys}, and restart it.`)
@@ -53,7 +56,7 @@ export class CredentialSource {
 
   /** Makes the next request look for credentials again, because the store refused these. */
   reset(): void {
-    this.chain = undefined
+    this.chain = this.role = undefined
   }
 
   /** Trims the value, because a secret that was read from a file often ends with a line feed. */
@@ -64,8 +67,9 @@ export class CredentialSource {
   private async fromChain(): Promise<Credentials> {
     this.chain ??= this.loadChain().then((module) => module.defaultProvider())
     const chain = await this.chain.catch((error: unknown) => {
-      this.reset()
+      this.chain = undefined
       const isMissing = String((error as NodeJS.ErrnoException).code).endsWith('MODULE_NOT_FOUND')
+      if (roleEndpointOf(this.environment) !== undefined) return undefined
       const state = isMissing ? 'is not installed' : `can't be loaded (${firstLineOf(error)})`
       throw new S3Failure(
         `there are no access keys: AWS_ACCESS_KEY_ID is not set, and ${chainPackage} ${state}`,
@@ -73,6 +77,7 @@ export class CredentialSource {
           "is installed; the single executable can't load it. Then restart the broker.",
       )
     })
+    if (chain === undefined) return (this.role ??= new PodRole(this.environment, this.deadlineMs)).get()
     let timer: NodeJS.Timeout | undefined
     const deadline = new Promise<never>((_, reject) => {
       timer = setTimeout(() => reject(new Error(`no response in ${this.deadlineMs / 1000} s`)), this.deadlineMs)
