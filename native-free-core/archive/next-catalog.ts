@@ -7,6 +7,7 @@ import type { MetadataImage, TopicImage } from '#core/cluster/metadata/metadata-
 import { defaultFactor } from '#core/cluster/placement/copy-rules.js'
 import { factorOf, homeOf as placeOf } from '#core/cluster/placement/partition-load.js'
 import {
+  archivedTopicsOf,
   type Catalog,
   type CatalogTopic,
   type DeletedTopicEntry,
@@ -51,7 +52,7 @@ export function nextTopics(
   source: Catalog | undefined,
 ): Map<Uuid, CatalogTopic> {
   const topics = new Map<Uuid, CatalogTopic>()
-  for (const topic of image.topics.filter(isArchived)) {
+  for (const topic of archivedTopicsOf(image)) {
     const stored = storedTopicOf(parent, image, topic)
     const adopts = stored === undefined && topic.archive?.isAdopting === true
     const adopted = adopts ? source?.topics.get(topic.archive.sourceId!)?.partitions.map(adoptedEntry) : undefined

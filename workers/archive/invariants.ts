@@ -4,7 +4,7 @@
  * Runs on: the archive worker. Touches: nothing.
  */
 import { type Catalog, numberOf, type PartitionEntry, type PointHead } from '#core/archive/catalog.js'
-import type { Results } from '#core/archive/next-catalog.js'
+import type { PartitionResult } from '#core/archive/next-catalog.js'
 import { AssertionError, assert } from '#core/base/errors/assert.js'
 import type { ArchivePlan, RegionImage } from '#core/cluster/metadata/archive-image.js'
 import type { Cut } from '#core/threads/mailbox/archive-messages.js'
@@ -76,10 +76,10 @@ export function garbageCheckOf({ head, topics }: Catalog): (name: string) => voi
 }
 
 /** Call it before `head` is noted. `results` are what the leaders have reported for it. */
-export function assertLastPoint({ region, isWhole }: PointHead, results: Results): void {
+export function assertLastPoint({ region, isWhole }: PointHead, results: readonly PartitionResult[]): void {
   if (region.isLast !== true) return
   // The other region takes over from this point without a leap, so it must have every acknowledged record.
-  const hasAll = isWhole && [...results.values()].every(({ isClosed, isShort }) => isClosed && !isShort)
+  const hasAll = isWhole && results.every(({ isClosed, isShort }) => isClosed && !isShort)
   assert(region.role === 'fenced' && hasAll, 'the last point of a switch has all records of closed partitions')
 }
 

@@ -13,6 +13,7 @@ import { nextReservations } from '#core/archive/reservations.js'
 import type { Uuid } from '#core/base/bytes/uuid.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { type RegionImage, regionOf } from '#core/cluster/metadata/archive-image.js'
+import { isAuditTopic } from '#core/cluster/metadata/internal-topics.js'
 import type { Archives } from './archives.js'
 import { sealingKeyId } from './blob-format.js'
 import { askAll, revisionOf } from './cluster-calls.js'
@@ -104,12 +105,14 @@ export class PointWriter {
     const call = { roundId, parent: opened.noted?.name ?? '', number: nextNumberOf(opened), timeMs, closesTails }
     const uploads = await askAll(host, 'upload', call, uploadTimeoutMs)
     const all = uploads.results.flatMap(({ partitions }) => partitions)
+    const matters = this.mattersToWholeness()
+    const needed = all.filter(matters)
     const results = new Map(all.map((result): [number, PartitionResult] => [result.partitionId, result]))
     const isOrdered = uploads.results.every(
-      ({ partitions }, index) => partitions.length === 0 || onTimeBrokerIds.includes(uploads.brokerIds[index]!),
+      ({ partitions }, index) => !partitions.some(matters) || onTimeBrokerIds.includes(uploads.brokerIds[index]!),
     )
-    const isShort = all.some((result) => result.isShort)
-    const isClosed = isFenced && all.every((result) => result.isClosed)
+    const isShort = needed.some((result) => result.isShort)
+    const isClosed = isFenced && needed.every((result) => result.isClosed)
     // Transactions are aborted before the cut, so a partition that was still open then may have got another one.
     const wasClosed = isClosed && !isShort && this.closedRevision === revision
     const round = {
@@ -120,7 +123,7 @@ export class PointWriter {
       wasClosed,
       keyIds: [sealingKeyId(host.key), ...uploads.results.map(({ keyId }) => keyId)],
       restoring,
-      isConsistent: isConsistent && isOrdered && !all.some((one) => one.isUnheld),
+      isConsistent: isConsistent && isOrdered && !needed.some((one) => one.isUnheld),
     }
     const catalog = await this.commit(round, options)
     this.closedRevision = isClosed && catalog.head.isWhole ? revision : -1
@@ -162,7 +165,9 @@ export class PointWriter {
     if (round.region.change === 'switch' && regionOf(host.image()).change !== 'switch')
       throw new StreamBusError('NOT_CONTROLLER', 'the switch has ended meanwhile')
     const next = await this.nextCatalog(round, options)
-    checkInvariants(host, () => assertLastPoint(next.head, round.results))
+    checkInvariants(host, () =>
+      assertLastPoint(next.head, [...round.results.values()].filter(this.mattersToWholeness())),
+    )
     // If the plan has changed meanwhile, the metadata refuses this point.
     if (noted !== undefined && revisionOf(host) === archiveRevision)
       checkInvariants(host, () => assertHorizon(noted.head, next.head, host.image().archive ?? {}))
@@ -238,8 +243,17 @@ export class PointWriter {
     // The cut may have only a part of a topic that has opened since, or lack its groups' offsets.
     if (restoring.some((topicId) => topics.get(topicId)?.state === 'open')) return false
     return [...topics.values()].every(
-      ({ state, partitions }) => state === 'restoring' || partitions.every((entry) => entry.state === 'current'),
+      (topic) =>
+        topic.state === 'restoring' ||
+        isAuditTopic(topic) ||
+        topic.partitions.every(({ state }) => state === 'current'),
     )
+  }
+
+  /** No other topic depends on the audit's entries, and they go on while the cluster is fenced. */
+  private mattersToWholeness(): (result: PartitionResult) => boolean {
+    const auditId = this.host.image().topics.find(isAuditTopic)?.partitions[0]!.partitionId
+    return ({ partitionId }) => partitionId !== auditId
   }
 
   private headRegionOf({ region, noted }: Round, topics: Catalog['topics'], isFinal: boolean): HeadRegion {

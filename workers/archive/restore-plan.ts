@@ -8,6 +8,7 @@ import {
   isKept,
   type PointLink,
   refOf,
+  restoredNameOf,
   type StoredCatalog,
   summaryOf,
   userTopicsOf,
@@ -17,6 +18,8 @@ import { copyNameOf, restoreCommand } from '#core/archive/restore-request.js'
 import type { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { roleText } from '#core/cluster/metadata/archive-commands.js'
 import { type RegionImage, regionOf, type RestoreJob } from '#core/cluster/metadata/archive-image.js'
+import { hasLevel9 } from '#core/cluster/metadata/feature-level.js'
+import { auditTopicName, isAuditTopic } from '#core/cluster/metadata/internal-topics.js'
 import { planAccess } from './access-plan.js'
 import type { Archives } from './archives.js'
 import { ExactCounts } from './exact-counts.js'
@@ -180,7 +183,12 @@ export class RestorePlanner {
       ...this.warningsOf(tools, sources, plans),
       ...this.absencesOf(tools, chosen, latest),
     ]
+    const audits =
+      request.takeOver === true || (from !== undefined && topics === undefined && rows !== undefined)
+        ? this.auditsOf(chosen, latest, plans)
+        : []
     const others = [
+      ...audits.map(({ name }) => `The old cluster's audit entries come back last, as the topic ${name}.`),
       ...this.notesOf(stages, latest, lives),
       ...notes,
       ...ofSchemas,
@@ -197,8 +205,20 @@ export class RestorePlanner {
       number: catalog.head.number,
       topics: some.map(({ name }) => name),
     }))
+    later.push(...audits.map(({ number }) => ({ number, topics: [auditTopicName] })))
     const names = { topics: topics && first!.topics, later: later.length === 0 ? undefined : later }
     return { plan, job: { from, point: refOf(stages[0]!.catalog), ...names, as, configs, replace, rows } }
+  }
+
+  /** The newest entries tell most about a disaster, whichever point the records come from. */
+  private auditsOf(chosen: StoredCatalog, latest: StoredCatalog, plans: readonly TopicPlan[]) {
+    const image = this.host.image()
+    const numbers = new Map<string, number>()
+    for (const { head, topics } of hasLevel9(image) ? [chosen, latest] : [])
+      for (const topic of [...topics.values()].filter(isAuditTopic)) numbers.set(restoredNameOf(topic), head.number)
+    const isFree = (name: string): boolean =>
+      image.topicByName(name) === undefined && plans.every(({ planned }) => planned.as !== name)
+    return [...numbers].flatMap(([name, number]) => (isFree(name) ? { name, number } : []))
   }
 
   /** An operator who names no point wants records back. One who names a point may want an empty topic. */

@@ -9,6 +9,7 @@ import { type Configs, restoreCommand, scopeOf } from '#core/archive/restore-req
 import { nearestOf } from '#core/base/errors/nearest.js'
 import type { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { RestoreJob } from '#core/cluster/metadata/archive-image.js'
+import { isAuditTopic } from '#core/cluster/metadata/internal-topics.js'
 import { listText, refusal, timeText } from './refusal.js'
 import type { Repository } from './repository.js'
 import type { Holding, TopicLives } from './topic-lives.js'
@@ -23,10 +24,10 @@ export interface Stage {
 const maxSearchedNames = 3
 
 export function sourcesOf(catalog: StoredCatalog, { topics }: Pick<RestoreJob, 'topics'>): CatalogTopic[] {
-  // A topic that was being deleted comes back only by name.
-  return userTopicsOf(catalog).filter(({ name, state }) =>
-    topics === undefined ? state === 'open' : topics.includes(name),
-  )
+  // A topic that was being deleted comes back only by name, and so does the audit topic.
+  if (topics === undefined) return userTopicsOf(catalog).filter(({ state }) => state === 'open')
+  const all = [...userTopicsOf(catalog), ...[...catalog.topics.values()].filter(isAuditTopic)]
+  return all.filter(({ name }) => topics.includes(name))
 }
 
 /** The same request for one topic, from another point. */

@@ -11,6 +11,7 @@ import {
   isArchived,
   lineageOf,
   refOf,
+  restoredNameOf,
   type Row,
   type StoredCatalog,
   storedTopicOf,
@@ -21,6 +22,7 @@ import type { Uuid } from '#core/base/bytes/uuid.js'
 import { isTiered } from '#core/base/config/topic-config.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { RestoreJob } from '#core/cluster/metadata/archive-image.js'
+import { isAuditTopic } from '#core/cluster/metadata/internal-topics.js'
 import type { TopicImage } from '#core/cluster/metadata/metadata-image.js'
 import { keptSettingsOf } from './access-plan.js'
 import type { Archives, Place } from './archives.js'
@@ -84,10 +86,13 @@ export class Restorer {
     this.outcome = await fillOnce(host, catalog, { place, point: job.point.name, targets })
     if (!this.outcome.isDone) return this.outcome.progress.doneBytes !== before
     const present = targets.filter(({ topicId }) => host.image().topicById(topicId)?.archive?.state === 'restoring')
+    // A group's offsets in the old audit topic don't belong to its copy, which has another name.
+    const isAudit = ({ sourceId }: { sourceId: Uuid }): boolean => isAuditTopic(catalog.topics.get(sourceId)!)
+    const namesakes = present.filter((target) => !isAudit(target))
     if (job.as === undefined) {
-      await restoreOffsets(host, repository.objects, catalog, present)
+      await restoreOffsets(host, repository.objects, catalog, namesakes)
       const queues = new QueueRestore(host, repository.objects, catalog, archiveRevision)
-      await queues.restore(present, job.topics === undefined ? 'all' : 'topics')
+      await queues.restore(namesakes, job.topics === undefined ? 'all' : 'topics')
     }
     const lossesOf = (topicId: Uuid): number => leaps.get(topicId)!.losses + Number(leaps.get(topicId)!.isLossy)
     await this.reserver.forRestore(
@@ -116,12 +121,22 @@ export class Restorer {
     if (next === undefined) return undefined
     const repository = this.archives.at(placeOf(job))
     const point = refOf(await repository.catalogAt(await repository.requireLast(), next.number))
-    return { ...job, point, topics: next.topics, later: later.length === 0 ? undefined : later, isCreated: false }
+    // The options of a restore of everything are not meant for the audit entries that follow it.
+    const configs = job.topics === undefined ? undefined : job.configs
+    return {
+      ...job,
+      point,
+      configs,
+      topics: next.topics,
+      later: later.length === 0 ? undefined : later,
+      isCreated: false,
+    }
   }
 
   private async create(job: RestoreJob, catalog: StoredCatalog, archiveRevision: number): Promise<boolean> {
     const { host } = this
-    const liveOf = (source: CatalogTopic): TopicImage | undefined => host.image().topicByName(job.as ?? source.name)
+    const liveOf = (source: CatalogTopic): TopicImage | undefined =>
+      host.image().topicByName(job.as ?? restoredNameOf(source))
     const sources = sourcesOf(catalog, job).filter((source) => liveOf(source)?.archive?.state !== 'restoring')
     const replacing = sources.filter((source) => job.replace && liveOf(source) !== undefined)
     if (!(await this.areReadable(job, replacing, archiveRevision))) return true
@@ -146,7 +161,7 @@ export class Restorer {
         lineage: host.newId(),
         isAdopting: job.from === undefined,
       } as const
-      const copy = { name: job.as ?? source.name, configs: configsFor(job, source.name), keepsId, archive }
+      const copy = { name: job.as ?? restoredNameOf(source), configs: configsFor(job, source.name), keepsId, archive }
       return host.change({ ...creationOf(host, source, copy), archiveRevision })
     })
     await changePlan(host, archiveRevision, { restore: { ...job, isCreated: true } })

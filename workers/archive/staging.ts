@@ -11,6 +11,7 @@ import {
   tableObjectsOf,
 } from '#core/archive/catalog.js'
 import { pointDocumentOf } from '#core/archive/point-format.js'
+import { isAuditTopic } from '#core/cluster/metadata/internal-topics.js'
 import type { Archives } from './archives.js'
 import type { ArchiveHost } from './host.js'
 import { denialOf } from './stores/store-rules.js'
@@ -53,6 +54,8 @@ export class Staging {
     const { objects } = this.archives.at('peer')
     const topics = new Map<string, CatalogTopic>()
     for (const [topicId, topic] of source.topics) {
+      // Each region has an audit topic of its own.
+      if (isAuditTopic(topic)) continue
       const partitions: PartitionEntry[] = []
       for (const [partition, entry] of topic.partitions.entries()) {
         const from = Math.max(entry.start, topic.isInternal ? 0 : fromOf(topic, partition))

@@ -3,13 +3,23 @@
  * Runs on: the archivist. Touches: the stores (reads).
  */
 import type { PlannedTopic, RestoreRequest } from '#core/archive/archive-api.js'
-import { bytesFrom, isArchived, isFinal, type StoredCatalog, storedTopicOf, summaryOf } from '#core/archive/catalog.js'
+import {
+  bytesFrom,
+  isArchived,
+  isFinal,
+  restoredNameOf,
+  type StoredCatalog,
+  storedTopicOf,
+  summaryOf,
+} from '#core/archive/catalog.js'
 import { countOfTopic, recordsText } from '#core/archive/record-counts.js'
 import { type Configs, configsFor, copyNameOf, restoreCommand } from '#core/archive/restore-request.js'
 import { isTiered } from '#core/base/config/topic-config.js'
 import { checkTopicKind } from '#core/base/config/topic-kind.js'
 import { checkTiering } from '#core/base/config/topic-tiering.js'
 import type { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { requireLevel } from '#core/cluster/metadata/feature-level.js'
+import { isAuditTopic } from '#core/cluster/metadata/internal-topics.js'
 import { checkCommand } from '#core/cluster/metadata/metadata-command.js'
 import type { TopicImage } from '#core/cluster/metadata/metadata-image.js'
 import { collisionKeyOf } from '#core/cluster/metadata/topic-name.js'
@@ -69,9 +79,10 @@ export function holdingOf({ topic, catalog: { head } }: Source): Omit<Holding, '
 export async function planTopic(tools: PlanTools, source: Source): Promise<TopicPlan> {
   const { host, request, leaps, own } = tools
   const { topic } = source
-  const { as = topic.name, replace = false, from } = request
+  const { as = restoredNameOf(topic), replace = false, from } = request
   const [image, changes] = [host.image(), configsFor(request, topic.name)]
   const { partitions, replicationFactor, configs } = shapeOf(image, topic, changes)
+  if (isAuditTopic(topic)) requireLevel(image, 9, 'restoring audit entries')
   checkCommand(creationOf(host, topic, { name: as, configs: changes, keepsId: false, archive: {} }))
   checkTopicKind(as, configs, topic.configs)
   checkTiering(as, configs)
@@ -98,11 +109,13 @@ export async function planTopic(tools: PlanTools, source: Source): Promise<Topic
     isReplacing: live !== undefined,
     leap: leap.size,
     point: summaryOf(source.catalog.head),
-    life: {
-      number: Math.max(0, index) + 1,
-      count: lives.length + Number(index < 0),
-      deletedMs: deletedMsOf(lives, index, source),
-    },
+    ...(!isAuditTopic(topic) && {
+      life: {
+        number: Math.max(0, index) + 1,
+        count: lives.length + Number(index < 0),
+        deletedMs: deletedMsOf(lives, index, source),
+      },
+    }),
     count: await tools.counts.of(topic),
     changes: differencesOf(
       live === undefined ? topic.configs : { partitions: String(live.partitions.length), ...live.configs },

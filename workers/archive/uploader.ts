@@ -7,7 +7,8 @@ import {
   bytesOf,
   type Catalog,
   emptyEntry,
-  isArchived,
+  archivedTopicsOf,
+  groupsTopicName,
   type PartitionEntry,
   type StoredCatalog,
   storedTopicOf,
@@ -101,7 +102,7 @@ export class Uploader {
       places.push({ topic, partition, partitionId, cut, archiveStart, config: this.configOf(newest) })
     }
     // The log of a topic that adopts chunks ends below them for a while.
-    const topics = host.image().topics.filter((topic) => isArchived(topic) && topic.archive?.isAdopting !== true)
+    const topics = archivedTopicsOf(host.image()).filter((topic) => topic.archive?.isAdopting !== true)
     // Only the leader's copy answers.
     await Promise.allSettled(
       topics.flatMap((topic) =>
@@ -219,7 +220,11 @@ export class Uploader {
   /** A checkpoint soon deletes the groups' records. A large backlog must not hold up the other partitions. */
   private inOrder(catalog: Catalog | undefined, places: readonly CutPlace[]): CutPlace[] {
     const rankOf = (place: CutPlace): number =>
-      place.topic.isInternal === true ? -2 : this.entryOf(catalog, place).state === 'current' ? -1 : place.cut.sizeBytes
+      place.topic.name === groupsTopicName
+        ? -2
+        : this.entryOf(catalog, place).state === 'current'
+          ? -1
+          : place.cut.sizeBytes
     const ranked = places.map((place) => [rankOf(place), place] as const)
     return ranked.sort(([one], [other]) => one - other).map(([, place]) => place)
   }

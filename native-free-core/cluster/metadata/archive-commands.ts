@@ -6,6 +6,7 @@ import type { Uuid } from '#core/base/bytes/uuid.js'
 import { isTiered } from '#core/base/config/topic-config.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { type ArchivePlan, type PointRef, regionOf, type TopicArchive } from './archive-image.js'
+import { isAuditRetentionChange } from './audit-retention.js'
 import type { MetadataChange } from './metadata-change.js'
 import type { MetadataImage, TopicImage } from './metadata-image.js'
 
@@ -56,10 +57,13 @@ const topicChanges = new Set([
 ])
 
 /** Throws if the command comes from a replaced archivist, or if a client would change a topic outside the primary. */
-export function checkRegion(image: MetadataImage, { type, archiveRevision }: OfArchivist & { type: string }): void {
+export function checkRegion(image: MetadataImage, command: OfArchivist & { type: string }): void {
+  const { type, archiveRevision } = command
   const region = regionOf(image)
   if (archiveRevision !== undefined && archiveRevision !== (image.archive?.revision ?? 0)) throw overtaken()
   if (archiveRevision !== undefined || region.role === 'primary' || !topicChanges.has(type)) return
+  // Each region has an audit topic of its own.
+  if (isAuditRetentionChange(command)) return
   throw new StreamBusError('NOT_PRIMARY', `this cluster is ${roleText(region)}; change topics in the primary region`)
 }
 

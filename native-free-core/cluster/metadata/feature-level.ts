@@ -5,6 +5,7 @@
  */
 import { effectiveTopicConfig, isTiered, queueSettingIn } from '#core/base/config/topic-config.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { isAuditRetentionChange } from './audit-retention.js'
 import type { MetadataCommand } from './metadata-command.js'
 import type { MetadataImage } from './metadata-image.js'
 
@@ -44,6 +45,10 @@ export function hasLevel6({ cluster }: MetadataImage): boolean {
 
 export function hasLevel8({ cluster }: MetadataImage): boolean {
   return cluster === undefined || cluster.featureLevel >= 8
+}
+
+export function hasLevel9({ cluster }: MetadataImage): boolean {
+  return cluster === undefined || cluster.featureLevel >= 9
 }
 
 export function requireLevel2(image: MetadataImage, what: string): void {
@@ -87,6 +92,7 @@ export function checkFeatureLevel(image: MetadataImage, command: MetadataCommand
   if (command.type === 'changeRows') requireLevel(image, 6, 'storing users, ACLs, quotas or settings')
   if (command.type === 'useQueues') requireLevel(image, 8, 'a queue')
   if (command.type === 'unassignPartitions') requireLevel(image, 9, 'removing an assignment')
+  if (isAuditRetentionChange(command)) requireLevel(image, 9, "changing the audit topic's retention")
   if (!('configs' in command)) return
   const queueSetting = queueSettingIn(command.configs)
   if (queueSetting !== undefined) requireLevel(image, 8, `topic configuration ${queueSetting}`)

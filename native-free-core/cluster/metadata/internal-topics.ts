@@ -67,6 +67,20 @@ export function isReservedTopicName(name: string): boolean {
   return reservedKeys.has(collisionKeyOf(name))
 }
 
+/** A restore brings audit entries back in an ordinary topic with such a name. Clients can't write to it. */
+export function isAuditCopyName(name: string): boolean {
+  return name.startsWith(`${auditTopicName}-`)
+}
+
+export function isAuditTopic({ name, isInternal }: { readonly name: string; readonly isInternal?: boolean }): boolean {
+  return isInternal === true && name === auditTopicName
+}
+
+/** Whether only admins and those whose rights name the topic may use it. */
+export function isGuardedTopicName(name: string): boolean {
+  return isReservedTopicName(name) || isAuditCopyName(name)
+}
+
 /** The error for a topic that doesn't exist. Users can't create one with a reserved name, so that has a reason. */
 export function missingTopic(name: string, message: string): StreamBusError {
   const error = new StreamBusError('UNKNOWN_TOPIC_OR_PARTITION', message)

@@ -63,8 +63,8 @@ export interface DeleteTopic {
 
 export interface AlterTopicConfig {
   readonly type: 'alterTopicConfig'
-  /** Version 3 has a setting for queues. There is no version 2. */
-  readonly version: 1 | 3
+  /** Version 3 has a setting for queues. Version 4 is for the audit topic. There is no version 2. */
+  readonly version: 1 | 3 | 4
   readonly name?: string
   readonly topicId?: Uuid
   /** An empty value resets an entry to its default. Entries that aren't listed are unchanged. */
@@ -186,6 +186,7 @@ const shapesByVersion: readonly Partial<typeof shapes>[] = [
     addPartitions: { ...shapes.addPartitions, assignment: 'lists' },
   },
   { createTopic: { ...shapes.createTopic, assignment: 'lists?' }, alterTopicConfig: shapes.alterTopicConfig },
+  { alterTopicConfig: shapes.alterTopicConfig },
 ]
 
 /** Checks and encodes a command. Throws what checkCommand throws, and INVALID_REQUEST if the command is too large. */

@@ -13,7 +13,7 @@ import { checkTopicKind } from '#core/base/config/topic-kind.js'
 import { checkTiering } from '#core/base/config/topic-tiering.js'
 import { assert } from '#core/base/errors/assert.js'
 import { type ErrorName, errorTable } from '#core/base/errors/error-table.js'
-import { internalTopicRefusal, missingTopic } from './internal-topics.js'
+import { internalTopicRefusal, isAuditTopic, missingTopic } from './internal-topics.js'
 import { type ReasonFields, reasonFieldsOf, withReason } from '#core/base/errors/error-reasons.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { Uuid } from '#core/base/bytes/uuid.js'
@@ -30,6 +30,7 @@ import {
   type RegisterBroker,
 } from './metadata-command.js'
 import { archiveChangeOf, checkRegion, type OfArchivist } from './archive-commands.js'
+import { isAuditRetentionChange } from './audit-retention.js'
 import { brokerChangeOf } from './broker-commands.js'
 import type { MetadataChange } from './metadata-change.js'
 import type { MetadataImage, PartitionImage, TopicImage } from './metadata-image.js'
@@ -246,10 +247,11 @@ export class MetadataState {
     return { topicId: topic.topicId, name: topic.name }
   }
 
-  private findTopic({ name, topicId, type }: DeleteTopic | AlterTopicConfig): TopicImage {
+  private findTopic(command: DeleteTopic | AlterTopicConfig): TopicImage {
+    const { name, topicId, type } = command
     const topic = topicId === undefined ? this.image.topicByName(name ?? '') : this.image.topicById(topicId)
     if (topic !== undefined && (name === undefined || topic.name === name)) {
-      if (topic.isInternal !== true) return topic
+      if (topic.isInternal !== true || (isAuditTopic(topic) && isAuditRetentionChange(command))) return topic
       throw internalTopicRefusal(`${type}: topic ${topic.name} belongs to the broker`)
     }
     if (topicId !== undefined) {

@@ -2,7 +2,7 @@
  * The ACLs of one `User:` or `Group:`, indexed by the names that they match. The rules are those of Kafka's authorizer.
  * Runs on: front-end threads, shard workers and the console. Touches: nothing.
  */
-import { isReservedTopicName } from '#core/cluster/metadata/internal-topics.js'
+import { isGuardedTopicName } from '#core/cluster/metadata/internal-topics.js'
 import type { AclRow } from '#core/cluster/metadata/rows.js'
 
 export type AclResource = AclRow['resource']
@@ -104,7 +104,7 @@ export class AclIndex {
   /** Returns the ACLs that apply to a name. One of the broker's own topics is allowed only by its whole name. */
   matching(resource: AclResource, name: string): AclRow[] {
     const found = [...(this.byResource[resource]?.literal.get(name) ?? []), ...this.covering(resource, name)]
-    if (found.length === 0 || resource !== 'topic' || !isReservedTopicName(name)) return found
+    if (found.length === 0 || resource !== 'topic' || !isGuardedTopicName(name)) return found
     return found.filter((acl) => acl.permission === 'deny' || acl.name === name)
   }
 

@@ -4,7 +4,7 @@
  * Runs on: front-end threads and shard workers. Touches: nothing.
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
-import { isReservedTopicName } from '#core/cluster/metadata/internal-topics.js'
+import { isGuardedTopicName } from '#core/cluster/metadata/internal-topics.js'
 import { AclIndex, type AclResource, type AclSource, rightBits, rightsAfter, wildcard } from './acl-index.js'
 import { list, type Shape, text } from './shapes.js'
 
@@ -95,9 +95,9 @@ export class Grant {
 
   /** Like `allows`, except that the broker's own topics need a prefix that names them. The wildcard isn't enough. */
   allowsStrictly(topic: string): boolean {
-    if (!isReservedTopicName(topic)) return this.allows(topic)
+    if (!isGuardedTopicName(topic)) return this.allows(topic)
     const byPrefix = this.prefixes.some((prefix) =>
-      topic === auditTopic ? topic === prefix : topic.startsWith(prefix),
+      topic.startsWith(auditTopic) ? topic === prefix : topic.startsWith(prefix),
     )
     return this.hasAcls ? this.decide(topic, byPrefix ? rightBits.all : 0) : byPrefix
   }

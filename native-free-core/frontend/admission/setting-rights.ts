@@ -4,7 +4,8 @@
  */
 import { type BrokerConfigKey, brokerConfigTable } from '#core/base/config/broker-config.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
-import { auditRefusal, type AuditSink, type Requester } from '../auth/audit.js'
+import { auditTopicName } from '#core/cluster/metadata/internal-topics.js'
+import { type Audited, auditRefusal, type AuditSink, type Requester } from '../auth/audit.js'
 import { roleNames } from '../auth/principal.js'
 import { issuerDefaults } from '../oidc/issuer-settings.js'
 
@@ -23,15 +24,21 @@ const adminSettings = [
 /** Call it for each setting that is set or unset. Throws CLUSTER_AUTHORIZATION_FAILED. */
 export function requireSettingRight(audit: AuditSink, requester: Requester, name: string): void {
   if (requester.principal.isAdmin || !adminSettings.includes(name)) return
-  const error = new StreamBusError('CLUSTER_AUTHORIZATION_FAILED', `only the role admin may change ${name}`, {
+  refuse(audit, requester, name, { operation: 'AlterBrokerConfig', resource: 'cluster', resourceName: name })
+}
+
+/** A shorter retention deletes entries, so no ACL grants it. Throws CLUSTER_AUTHORIZATION_FAILED. */
+export function requireAuditRight(audit: AuditSink, requester: Requester): void {
+  if (requester.principal.isAdmin) return
+  const what = { operation: 'AlterTopicConfig', resource: 'topic', resourceName: auditTopicName } as const
+  refuse(audit, requester, `the retention of ${auditTopicName}`, what)
+}
+
+function refuse(audit: AuditSink, requester: Requester, subject: string, what: Omit<Audited, 'details'>): never {
+  const error = new StreamBusError('CLUSTER_AUTHORIZATION_FAILED', `only the role admin may change ${subject}`, {
     remedy: 'Use a token with that role.',
   })
-  auditRefusal(
-    audit,
-    requester,
-    { operation: 'AlterBrokerConfig', resource: 'cluster', resourceName: name, details: {} },
-    error,
-  )
+  auditRefusal(audit, requester, { ...what, details: {} }, error)
   throw error
 }
 

@@ -6,7 +6,9 @@
 import type { Uuid } from '#core/base/bytes/uuid.js'
 import { plainTopicEntries } from '#core/base/config/topic-config.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { auditRetentionChangeOf } from '#core/cluster/metadata/audit-retention.js'
 import { checkFeatureLevel } from '#core/cluster/metadata/feature-level.js'
+import { isAuditTopic } from '#core/cluster/metadata/internal-topics.js'
 import { checkCommand, encodeCommand, type MetadataCommand } from '#core/cluster/metadata/metadata-command.js'
 import { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
 import { MetadataState } from '#core/cluster/metadata/metadata-state.js'
@@ -21,6 +23,7 @@ import { recordOf, shownConfigs } from '../requests/operation-texts.js'
 import type { Admission } from './admission.js'
 import type { AdmittedCaller } from './capacity.js'
 import { ProposalGate } from './proposal-gate.js'
+import { requireAuditRight } from './setting-rights.js'
 import type { Sender } from '../shards/sender.js'
 import type { Quotas } from '../quotas/quotas.js'
 import { TopicQuotas } from '../quotas/topic-quotas.js'
@@ -113,9 +116,12 @@ export class TopicAdmin {
 
   alterConfigs(caller: AdmittedCaller, request: NewConfigs): Promise<void> {
     const { name, configs } = request
-    return this.run(caller, 'AlterTopicConfig', request, { configs: shownConfigs(configs) }, (apply) =>
-      apply({ type: 'alterTopicConfig', version: 1, name, configs: this.configsOf(caller, request) }),
-    )
+    return this.run(caller, 'AlterTopicConfig', request, { configs: shownConfigs(configs) }, (apply) => {
+      if (!isAuditTopic(this.context.cluster.image().topicByName(name) ?? { name }))
+        return apply({ type: 'alterTopicConfig', version: 1, name, configs: this.configsOf(caller, request) })
+      requireAuditRight(this.context.audit, caller)
+      return apply(auditRetentionChangeOf(plainTopicEntries(recordOf(configs))))
+    })
   }
 
   /** Admits a change of a topic and lets `act` apply it. A validation changes nothing, so it is not audited. */

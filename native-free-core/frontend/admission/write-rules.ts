@@ -7,7 +7,7 @@ import { isMigrating } from '#core/base/config/topic-config.js'
 import { holdsStreams } from '#core/base/config/topic-kind.js'
 import type { ErrorName } from '#core/base/errors/error-table.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
-import type { InternalTopicName } from '#core/cluster/metadata/internal-topics.js'
+import { type InternalTopicName, isAuditCopyName } from '#core/cluster/metadata/internal-topics.js'
 import { roleText } from '#core/cluster/metadata/archive-commands.js'
 import { accessOf, regionOf } from '#core/cluster/metadata/archive-image.js'
 import type { MetadataImage, TopicImage } from '#core/cluster/metadata/metadata-image.js'
@@ -66,7 +66,8 @@ export const writeRules: readonly WriteRule[] = [
   {
     name: 'internal',
     refuses: ({ kind, topic }) =>
-      topic.isInternal === true && !(kind === 'deleteRecords' && coordinatorTopics.includes(topic.name)),
+      (topic.isInternal === true || isAuditCopyName(topic.name)) &&
+      !(kind === 'deleteRecords' && coordinatorTopics.includes(topic.name)),
     error: ({ topic }) =>
       new StreamBusError('TOPIC_AUTHORIZATION_FAILED', `only the broker writes to its topic ${topic.name}`, {
         remedy: 'Produce to a topic of your own.',

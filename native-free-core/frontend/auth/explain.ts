@@ -2,7 +2,7 @@
  * Finds the rule that allows or refuses an operation, for `streambus acl explain` and for refusals.
  * Runs on: front-end threads. Touches: nothing.
  */
-import { isReservedTopicName } from '#core/cluster/metadata/internal-topics.js'
+import { isGuardedTopicName } from '#core/cluster/metadata/internal-topics.js'
 import { type AclRow, clusterResourceName } from '#core/cluster/metadata/rows.js'
 import { type AclOperation, type AclResource, bitsOf, rightBits } from '#core/coordinators/common/acl-index.js'
 import { type Principal, rightsOfRole } from './principal.js'
@@ -52,7 +52,7 @@ function explainByName(
     return { isAllowed: true, decidedBy: 'role', reason: `the role ${role} allows it` }
   }
   if (acls[0] !== undefined) return byAcl(acls[0], operation)
-  const isOwn = resource === 'topic' && isReservedTopicName(name)
+  const isOwn = resource === 'topic' && isGuardedTopicName(name)
   const hint = isOwn ? "; the broker's own topics need an ACL with their whole name" : ''
   return { isAllowed: false, decidedBy: 'default', reason: `no role or ACL allows it${hint}` }
 }
