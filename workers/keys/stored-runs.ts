@@ -2,8 +2,8 @@
  * The runs in a partition's folder: their names, and which of them can be trusted after a restart.
  * Runs on: keys worker. Touches: the folder's .keys files.
  *
- * A log can lose its unsynced tail and then get different records at the same offsets. So each run stores the CRC of
- * the last batch that it covers. If the log still has that batch, it also has everything before it.
+ * A log can lose its unsynced tail and then get different records at the same offsets. The shard deletes the runs
+ * beyond the end when it opens the log. Each run also stores the CRC of its last batch, which must still be in the log.
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { RecordBatchView } from '#core/storage/log/record-batch.js'
@@ -11,6 +11,7 @@ import type { IndexedPartition } from '#core/frontend/workers/key-messages.js'
 import { type Disk, systemErrorCode } from '../shared/disk.js'
 import { bufferOf } from '../shared/key-runs/entry.js'
 import type { RunCache } from '../shared/key-runs/run-cache.js'
+import { parseRunName, runNameOf } from '../shared/key-runs/run-name.js'
 import { DamagedRun, Run } from '../shared/key-runs/run.js'
 import type { Logs } from './logs.js'
 
@@ -29,8 +30,8 @@ const modes: readonly IndexedPartition['mode'][] = ['latest', 'all', 'due']
 const noteBytes = 25
 const crcAt = 21
 
-export function pathOf({ folder }: IndexedPartition, { startOffset, endOffset }: Coverage): string {
-  return `${folder}/${String(startOffset).padStart(20, '0')}-${String(endOffset).padStart(20, '0')}.keys`
+export function pathOf({ folder }: IndexedPartition, coverage: Coverage): string {
+  return `${folder}/${runNameOf(coverage)}`
 }
 
 export function noteOf({ partitionId, mode }: IndexedPartition, coverage: Coverage): Buffer {
@@ -71,7 +72,7 @@ export function findRuns(
 }
 
 function openRun(cache: RunCache, partition: IndexedPartition, name: string): StoredRun | undefined {
-  const [startOffset = 0, endOffset = 0] = /^(\d{20})-(\d{20})\.keys$/.exec(name)?.slice(1).map(Number) ?? []
+  const { startOffset, endOffset } = parseRunName(name)
   if (startOffset >= endOffset) return undefined
   const run = new Run(cache, `${partition.folder}/${name}`)
   run.close()

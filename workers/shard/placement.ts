@@ -226,6 +226,7 @@ export class Placement {
     const { isUnproven, isNew } = log
     if (isUnproven && config.flush === 'commit') shard.log('info', verifiedText(log))
     log.writeAgain()
+    log.deleteStaleRuns()
     log.maxProducers = shard.gate.producerLimits.perPartition
     const ring = ringOf(shard, row, config)
     const { topicId, name: topicName, isInternal = false } = topic

@@ -23,6 +23,7 @@ import type { RecordBatchView } from '#core/storage/log/record-batch.js'
 import type { TimestampOffset } from '#core/storage/log/time-in-batch.js'
 import type { AbortedTransaction } from '#core/storage/transactions/aborted.js'
 import type { Disk } from '../disk.js'
+import { parseRunName } from '../key-runs/run-name.js'
 import type { DurablePoint } from './durable-point.js'
 import { LogCompaction } from './log-compaction.js'
 import { LogProducers } from './log-producers.js'
@@ -72,6 +73,8 @@ export class SegmentedLog {
   /** The segment that was active at the last `syncRecords`. */
   private syncedSegment: Segment | undefined
   private isMovedAway = false
+  /** The runs of the key index that `open` found beyond the log's end. */
+  private staleRuns: readonly string[] = []
   private compacting: LogCompaction | undefined
 
   private constructor(disk: Disk, folder: string, config: SegmentedLogConfig) {
@@ -131,6 +134,7 @@ export class SegmentedLog {
     log.startOffset = Math.max(log.baseOffset, Math.min(recoveryPoint?.logStartOffset ?? 0, log.endOffset))
     log.durable = log.atLastTake = recoveryPoint ?? { endOffset: log.baseOffset, position: 0 }
     log.logProducers.open(names)
+    log.staleRuns = names.filter((name) => parseRunName(name).endOffset > log.endOffset)
     return log
   }
 
@@ -349,6 +353,18 @@ export class SegmentedLog {
   writeAgain(): void {
     this.unproven.writeAgain(this.disk)
     this.files.used(this)
+  }
+
+  /**
+   * Call it before the first append. Once other records have the offsets that a power cut took, nothing shows that the
+   * key index describes the lost ones. Recovery doesn't call it, because the journal brings the same records back.
+   */
+  deleteStaleRuns(): void {
+    const { disk, folder, staleRuns } = this
+    if (staleRuns.length === 0) return
+    for (const name of staleRuns) disk.remove(`${folder}/${name}`)
+    disk.syncFolder(folder)
+    this.staleRuns = []
   }
 
   // ---- reading
