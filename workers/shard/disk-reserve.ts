@@ -84,6 +84,14 @@ export class DiskReserve {
     return this.freeBytes - this.countedBytes < this.bytes - this.reserveBytes / 2
   }
 
+  /**
+   * What must stay free while compaction works within the reserve. It is below the level at which followers stop, so
+   * that their disks can be rescued too.
+   */
+  get compactionFloorBytes(): number {
+    return this.journalsBytes + this.reserveBytes / 4
+  }
+
   get isReached(): boolean {
     return this.freeBytes - this.countedBytes < this.bytes
   }

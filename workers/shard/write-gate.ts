@@ -15,6 +15,9 @@ const { KAFKA_STORAGE_ERROR, SHUTTING_DOWN, DISK_RESERVE_REACHED, MESSAGE_TOO_LA
 /** Ten thousand blocks of ids: far more than other brokers allocate while this one's metadata lags. */
 const maxUnseenProducerIds = 10_000_000
 
+/** Compaction gives up this far from the reserve, before its disk use causes producers to be refused. */
+const compactionMarginBytes = 32 << 20
+
 export class WriteGate {
   readonly reserve: DiskReserve
   readonly producerLimits: ProducerLimits
@@ -36,6 +39,12 @@ export class WriteGate {
   constructor(reserve: DiskReserve, producerLimits: ProducerLimits) {
     this.reserve = reserve
     this.producerLimits = producerLimits
+  }
+
+  /** What compaction must leave free. It stops short of the reserve, unless producers are refused already. */
+  get compactionFloorBytes(): number {
+    const { reserve } = this
+    return reserve.isReached ? reserve.compactionFloorBytes : reserve.bytes + compactionMarginBytes
   }
 
   refusalOfEntry(partition: Partition, payloadBytes: number): number {

@@ -10,6 +10,7 @@ import { scrub } from '#workers/jobs/scrub.js'
 import { LogReplay } from '#workers/shard/log-replay.js'
 import { compactionFaults, faultAtEveryCall } from '../../simulation/compaction-faults.js'
 import { CompactingTopic, minuteMs } from '../../support/compacting-topic.js'
+import { codeOf } from '../../support/gateway-fixture.js'
 import { KeyedHistory } from '../../support/keyed-history.js'
 
 const minutes = (count: number): string => String(count * minuteMs)
@@ -199,6 +200,87 @@ describe('compaction', () => {
     expect(topic.filesLike(/compaction-\d/)).to.deep.equal([])
     topic.write([['still', 'accepted']])
     expect(topic.read()).to.deep.equal(topic.history.all)
+  })
+
+  describe('on a full disk', () => {
+    const reserveBytes = 1 << 20
+    const bytesOn = ({ disk }: CompactingTopic): number =>
+      disk.list(folder).reduce((sum, name) => sum + disk.sizeOf(`${folder}/${name}`), 0)
+
+    /** Fills the disk until compaction has `roomBytes`. Returns the least room that it has left since. */
+    function fillDisk(topic: CompactingTopic, roomBytes: number): () => number {
+      topic.broker.stop()
+      topic.restart()
+      const { reserve } = topic.broker.shards[0]!.shard.gate
+      reserve.set(reserveBytes)
+      const limitBytes = bytesOn(topic) + roomBytes
+      let leastBytes = roomBytes
+      topic.disk.freeBytes = () => {
+        leastBytes = Math.min(leastBytes, limitBytes - bytesOn(topic))
+        return reserve.bytes - 0.75 * reserveBytes + limitBytes - bytesOn(topic)
+      }
+      topic.age(1)
+      topic.turns(2000)
+      expect(topic.send(topic.batchOf([['refused', '']])).code).to.equal(codeOf('DISK_RESERVE_REACHED'))
+      return () => leastBytes
+    }
+
+    function writeLarge(topic: CompactingTopic, count: number, keyOf: (index: number) => string): void {
+      for (let index = 0; index < count; index++) topic.write([[keyOf(index), topic.random.hex(10_000)]])
+    }
+
+    it('frees space within the reserve, whatever the dirty ratio, until writes are accepted again', () => {
+      const topic = new CompactingTopic(1, { 'min.cleanable.dirty.ratio': '1', 'segment.ms': minutes(1000) })
+      writeLarge(topic, 10, (index) => `first-${index}`)
+      topic.compact()
+      writeLarge(topic, 130, (index) => `key-${index % 4}`)
+      const leastBytes = fillDisk(topic, 100_000)
+      topic.compact()
+      expect(topic.warnings).to.deep.equal([])
+      expect(leastBytes()).to.be.at.least(0)
+      topic.turns(2000)
+      topic.write([['accepted', 'again']])
+      topic.history.check(topic.read())
+    })
+
+    it('seals a large active segment, which may hold all that can be freed', () => {
+      const topic = new CompactingTopic(1, { 'segment.bytes': '10000000', 'segment.ms': minutes(1000) })
+      writeLarge(topic, 130, (index) => `key-${index % 4}`)
+      fillDisk(topic, 100_000)
+      topic.compact()
+      expect(topic.read()).to.deep.equal(topic.history.latest)
+    })
+
+    it('passes over a segment that has no room yet, and returns to it', () => {
+      const topic = new CompactingTopic(1)
+      writeLarge(topic, 6, (index) => (index === 0 ? 'busy' : `own-${index}`))
+      writeLarge(topic, 30, () => 'busy')
+      topic.age(2)
+      const leastBytes = fillDisk(topic, 25_000)
+      topic.compact()
+      expect(topic.warnings.join()).to.include('needs more free space')
+      expect(leastBytes()).to.be.at.least(0)
+      expect(topic.read()).to.deep.equal(topic.history.latest)
+    })
+
+    it('takes a few segments at a time if it has no room to sort all keys', () => {
+      const topic = new CompactingTopic(1)
+      topic.memoryBytes = 20_000
+      topic.writeSegments(16, 150, 100)
+      const leastBytes = fillDisk(topic, 150_000)
+      topic.compact()
+      expect(topic.warnings.join()).to.include('needs more free space')
+      expect(leastBytes()).to.be.at.least(0)
+      expect(topic.read()).to.deep.equal(topic.history.latest)
+    })
+
+    it("leaves the journal's room and a quarter of the reserve alone", () => {
+      const topic = filled()
+      fillDisk(topic, -1)
+      const before = topic.files()
+      topic.compact()
+      expect(topic.files()).to.deep.equal(before)
+    })
   })
 
   it('leaves a log with a damaged segment as it is', () => {

@@ -71,6 +71,11 @@ export class BatchFilter {
     return rebuilt(batch, packed, count, maxTimestamp)
   }
 
+  /** Call this for records that stay as they are. */
+  skipTo(offset: number): void {
+    while (this.nextDead < offset) this.advance()
+  }
+
   /** Call this instead of `filter` for a batch that is aborted or has expired. */
   drop(batch: RecordBatchView): undefined {
     this.handledBytes = batch.sizeBytes

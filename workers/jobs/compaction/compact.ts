@@ -5,21 +5,20 @@
  * Segments are replaced oldest first, and a record is removed only in favour of a later one that stays. So wherever the
  * pass stops, the log has the latest record of every key.
  *
+ * Where the disk is short of room, the pass sorts a few segments at a time, and leaves out those that it can't write.
+ * It then fails at its end, so that no checkpoint counts on it: tombstones and markers expire only after a whole pass.
+ *
  * Aborted batches are removed, and committed ones become ordinary batches. A marker then matters only to a replica that
  * still has the original transaction, so it expires like a tombstone.
  */
 import { assert } from '#core/base/errors/assert.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { RecordBatchView } from '#core/storage/log/record-batch.js'
-import type {
-  CompactionPlan,
-  CompactionResult,
-  SourceSegment,
-  StagedSegment,
-} from '#core/threads/mailbox/compaction-messages.js'
+import type { CompactionPlan, CompactionResult, StagedSegment } from '#core/threads/mailbox/compaction-messages.js'
 import type { Disk } from '../../shared/disk.js'
 import { BatchFilter, emptied } from './batch-filter.js'
-import { findDeadRecords } from './dead-records.js'
-import { groupsOf } from './segment-groups.js'
+import { type CountedSegment, findDeadRecords } from './dead-records.js'
+import { groupsOf, liveBytesOf } from './segment-groups.js'
 import { AbortedBatches } from './aborted-batches.js'
 import { SegmentStage } from './segment-stage.js'
 import { type Work, Workspace } from './workspace.js'
@@ -36,20 +35,41 @@ export function* compact(disk: Disk, plan: CompactionPlan, memoryBytes = sortMem
   const space = new Workspace(disk, plan, memoryBytes)
   space.clear()
   try {
-    const { segments, offsets, tombstoneOffset } = yield* findDeadRecords(space)
-    const filter = new BatchFilter(offsets, plan.config.maxMessageBytes)
-    const outcomes = new AbortedBatches(disk, plan)
-    for (const group of groupsOf(segments, plan.config)) {
-      const staged = yield* rewrite(space, group, filter, outcomes)
-      if (!(yield staged)) throw new Error('the shard has cancelled the pass')
-      // Close only after the swap, because the last thread to close a removed file waits while its blocks are freed.
-      space.closeSources()
+    for (let left = plan.segments; left.length > 0; space.clear()) {
+      const { segments, offsets, tombstoneOffset } = yield* findDeadRecords(space, left)
+      const filter = new BatchFilter(offsets, plan.config.maxMessageBytes)
+      const hasAll = yield* replaceAll(space, segments, filter)
+      if (hasAll && segments.length === plan.segments.length) {
+        const uniqueOffset = Math.min(segments.at(-1)!.endOffset, filter.stuckOffset)
+        return { uniqueOffset, tombstoneOffset, removedRecords: filter.removedRecords }
+      }
+      left = left.slice(segments.length)
     }
-    const uniqueOffset = Math.min(segments.at(-1)!.endOffset, filter.stuckOffset)
-    return { uniqueOffset, tombstoneOffset, removedRecords: filter.removedRecords }
+    throw space.lackOfRoom()
   } finally {
     space.clear()
   }
+}
+
+/** Returns false if a segment was left out for lack of room. */
+function* replaceAll(
+  space: Workspace,
+  segments: readonly CountedSegment[],
+  filter: BatchFilter,
+): Generator<number | StagedSegment, boolean, boolean> {
+  const outcomes = new AbortedBatches(space.disk, space.plan)
+  let hasAll = true
+  for (const group of groupsOf(segments, space.plan.config, space.roomBytes)) {
+    const fits = group.reduce((sum, segment) => sum + liveBytesOf(segment), 0) <= space.roomBytes
+    const staged = fits ? yield* rewrite(space, group, filter, outcomes) : undefined
+    if (staged === undefined) {
+      hasAll = false
+      filter.skipTo(group.at(-1)!.endOffset)
+    } else if (!(yield staged)) throw new Error('the shard has cancelled the pass')
+    // Close only after the swap, because the last thread to close a removed file waits while its blocks are freed.
+    space.closeSources()
+  }
+  return hasAll
 }
 
 /**
@@ -61,12 +81,13 @@ function timeOfEmpty(batch: RecordBatchView, { maxTimestamp }: SegmentStage, end
   return batch.lastOffset + 1 === endOffset ? batch.maxTimestamp : Math.min(0, batch.maxTimestamp)
 }
 
+/** Returns undefined if the disk has no room for the result. */
 function* rewrite(
   space: Workspace,
-  group: readonly SourceSegment[],
+  group: readonly CountedSegment[],
   filter: BatchFilter,
   outcomes: AbortedBatches,
-): Work<StagedSegment> {
+): Work<StagedSegment | undefined> {
   const { endOffset } = group.at(-1)!
   const writeMs = Math.max(...group.map(({ untimedWriteMs }) => untimedWriteMs))
   const stage = new SegmentStage(space, group[0]!.baseOffset)
@@ -91,6 +112,10 @@ function* rewrite(
     const staged = stage.finish(writeMs)
     assert(staged.endOffset === endOffset, 'a compacted segment ends before the next one begins')
     return staged
+  } catch (error) {
+    if (!StreamBusError.is(error) || error.name !== 'DISK_RESERVE_REACHED') throw error
+    stage.discard()
+    return undefined
   } finally {
     stage.close()
   }

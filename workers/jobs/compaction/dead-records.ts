@@ -43,14 +43,18 @@ export interface DeadRecords {
   readonly tombstoneOffset: number
 }
 
-export function* findDeadRecords(space: Workspace): Work<DeadRecords> {
+/** Takes the first of `segments`, and as many more as the disk has room to sort. */
+export function* findDeadRecords(space: Workspace, segments: readonly SourceSegment[]): Work<DeadRecords> {
   const search = new Search(space)
-  for (const segment of search.segments) yield* search.read(segment)
+  for (const segment of segments) {
+    yield* search.read(segment)
+    if (search.isCrowded) break
+  }
   return yield* search.findDead()
 }
 
 class Search {
-  readonly segments: CountedSegment[]
+  private readonly segments: CountedSegment[] = []
   private readonly space: Workspace
   private readonly records = new RecordReader()
   private readonly keys: KeySorter
@@ -63,13 +67,20 @@ class Search {
   constructor(space: Workspace) {
     const { plan, memoryBytes } = space
     this.space = space
-    this.segments = plan.segments.map((segment) => ({ ...segment, recordCount: 0, deadCount: 0, hasLeftovers: false }))
     this.outcomes = new AbortedBatches(space.disk, plan)
     this.keys = new KeySorter(space, memoryBytes)
     this.cuts = plan.config.kind === 'streams' ? new KeySorter(space, memoryBytes / 4) : undefined
   }
 
-  *read(segment: CountedSegment): Work {
+  /** Merging the runs takes as much again as they have, and the next segment adds to them. */
+  get isCrowded(): boolean {
+    const { diskBytes } = this.keys
+    return diskBytes > 0 && 2 * diskBytes > this.space.roomBytes
+  }
+
+  *read(source: SourceSegment): Work {
+    const segment = { ...source, recordCount: 0, deadCount: 0, hasLeftovers: false }
+    this.segments.push(segment)
     for (const batch of this.space.batchesOf(segment)) {
       segment.recordCount += batch.recordCount
       const isAborted = this.outcomes.isAborted(batch)

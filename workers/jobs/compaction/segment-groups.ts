@@ -13,25 +13,30 @@ const maxOffsets = 2 ** 31
 
 const isChanged = ({ deadCount, hasLeftovers }: CountedSegment): boolean => deadCount > 0 || hasLeftovers
 
-const liveBytesOf = ({ sizeBytes, deadCount, recordCount }: CountedSegment): number =>
+export const liveBytesOf = ({ sizeBytes, deadCount, recordCount }: CountedSegment): number =>
   sizeBytes * (1 - deadCount / Math.max(1, recordCount))
 
-/** Returns the groups in offset order. */
-export function groupsOf(segments: readonly CountedSegment[], config: TopicConfig): CountedSegment[][] {
+/** Returns the groups in offset order. Merging takes at most half of the disk's `roomBytes`. */
+export function groupsOf(
+  segments: readonly CountedSegment[],
+  config: TopicConfig,
+  roomBytes: number,
+): CountedSegment[][] {
+  const maxLiveBytes = Math.min(config.segmentBytes, roomBytes / 2)
   const groups: CountedSegment[][] = []
   for (const segment of segments) {
     const last = groups.at(-1)
-    if (last !== undefined && canMerge([...last, segment], config)) last.push(segment)
+    if (last !== undefined && canMerge([...last, segment], config, maxLiveBytes)) last.push(segment)
     else groups.push([segment])
   }
   return groups.filter((group) => group.length > 1 || group.some(isChanged))
 }
 
-function canMerge(group: readonly CountedSegment[], config: TopicConfig): boolean {
+function canMerge(group: readonly CountedSegment[], config: TopicConfig, maxLiveBytes: number): boolean {
   const sum = (of: (segment: CountedSegment) => number) => group.reduce((total, segment) => total + of(segment), 0)
   const [first, last] = [group[0]!, group.at(-1)!]
   if (group.length > maxSegments || last.endOffset - first.baseOffset > maxOffsets) return false
-  if (sum(liveBytesOf) > config.segmentBytes || sum(({ sizeBytes }) => sizeBytes) > maxSourceBytes) return false
+  if (sum(liveBytesOf) > maxLiveBytes || sum(({ sizeBytes }) => sizeBytes) > maxSourceBytes) return false
   const isWorthIt = group.every((segment) => isChanged(segment) || segment.sizeBytes <= config.segmentBytes / 4)
   const areAlike = config.retentionMs < 0 || first.untimedWriteMs < 0 === last.untimedWriteMs < 0
   return isWorthIt && areAlike && periodOf(first, config) === periodOf(last, config)

@@ -62,6 +62,14 @@ export class SegmentStage {
     this.segment.closeFile()
   }
 
+  /** Call it instead of `finish`. */
+  discard(): void {
+    const { segment, space } = this
+    this.close()
+    // The indexes are written by `finish`.
+    space.disk.remove(segment.path)
+  }
+
   private flush(): void {
     if (this.bufferedBytes > 0) this.write(this.buffer.subarray(0, this.bufferedBytes))
     this.bufferedBytes = 0
@@ -75,7 +83,7 @@ export class SegmentStage {
         `the segment at offset ${segment.baseOffset} would grow beyond 2 GiB`,
       )
     }
-    space.requireFreeSpace()
+    space.requireFreeSpace(batches.length)
     segment.write([batches])
     space.disk.sync(segment.openFile())
     forEachBatch(batches, 0, batches.length, (batch) => segment.note(batch, space.plan.config.indexIntervalBytes))

@@ -35,6 +35,10 @@ class RunStack {
     }
   }
 
+  get sizeBytes(): number {
+    return this.runs.reduce((sum, { run }) => sum + run.sizeBytes, 0)
+  }
+
   cursors(): EntryCursor[] {
     return this.runs.map(({ run }) => run.cursor())
   }
@@ -87,6 +91,10 @@ export class KeySorter {
   *spill(): Work {
     yield* this.stack.push(this.memory.cursor())
     this.memory = new MemoryRun('all')
+  }
+
+  get diskBytes(): number {
+    return this.stack.sizeBytes
   }
 
   sorted(): MergedEntries {

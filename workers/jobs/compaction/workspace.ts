@@ -19,9 +19,6 @@ import { isSwapping, stagedSuffix } from '../../shared/segmented-log/segment-swa
  */
 export type Work<Result = void> = Generator<number, Result, unknown>
 
-/** A margin, so that the job gives up before its disk use causes producers to be refused. */
-const marginBytes = 32 << 20
-
 export class Workspace {
   readonly disk: Disk
   readonly plan: CompactionPlan
@@ -82,12 +79,20 @@ export class Workspace {
     for (const file of this.sources.splice(0)) this.disk.close(file)
   }
 
+  /** How much the job may still write. */
+  get roomBytes(): number {
+    return this.disk.freeBytes(this.plan.folder) - this.plan.reserveBytes
+  }
+
   /** Call this before writing, at least every few MiB. */
-  requireFreeSpace(): void {
-    const freeBytes = this.disk.freeBytes(this.plan.folder)
-    const neededBytes = Math.ceil(this.plan.reserveBytes + marginBytes)
-    if (freeBytes >= neededBytes) return
-    throw new StreamBusError('DISK_RESERVE_REACHED', `${freeBytes} bytes are free, and ${neededBytes} must stay free`)
+  requireFreeSpace(sizeBytes = 0): void {
+    if (this.roomBytes < sizeBytes) throw this.lackOfRoom()
+  }
+
+  lackOfRoom(): StreamBusError {
+    const [freeBytes, neededBytes] = [this.disk.freeBytes(this.plan.folder), Math.ceil(this.plan.reserveBytes)]
+    const levels = `${freeBytes} bytes are free, and ${neededBytes} must stay free`
+    return new StreamBusError('DISK_RESERVE_REACHED', `it needs more free space to finish: ${levels}`)
   }
 
   /** Also deletes what an earlier job left. Files that a swap's marker relies on belong to the shard. */

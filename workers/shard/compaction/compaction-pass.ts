@@ -29,6 +29,8 @@ export interface PassGoal {
 export class CompactionPass {
   readonly goal: PassGoal
   freedBytes = 0
+  /** Whether the job may use the disk's reserve. */
+  isRescue = false
   private readonly shard: Shard
   private readonly say: (message: ToCompaction) => void
   private readonly config: Partition['config']
@@ -94,6 +96,7 @@ export class CompactionPass {
     if (journal.reclaimedPosition < this.position) journal.repeatHead()
     // Otherwise the journal's memory would keep serving records that compaction removes from the segments.
     partition.extents.trimBelowOffset(endOffset)
+    this.isRescue = this.shard.gate.reserve.isReached
     this.say({ kind: 'compact', plan: this.plan() })
     log.compaction.begin()
     this.phase = 'working'
@@ -122,7 +125,7 @@ export class CompactionPass {
         .flatMap((id) => [producers.batchesOf(id).at(-1)?.baseOffset ?? -1, producers.factsOf(id)!.markerOffset])
         .filter((offset) => offset >= 0),
       abortedCount: producers.abortedCount,
-      reserveBytes: this.shard.gate.reserve.bytes,
+      reserveBytes: this.shard.gate.compactionFloorBytes,
     }
   }
 

@@ -6,7 +6,7 @@ import type { CompactionResult, FromCompaction, ToCompaction } from '#core/threa
 import { expiredOffset, withMilestone } from '../../shared/segmented-log/compaction-checkpoint.js'
 import type { Partition } from '../partition.js'
 import type { Shard } from '../shard.js'
-import { backlogOf, isCompactable, needsSealing, needsSettling } from './due.js'
+import { backlogOf, isCompactable, needsSealing, needsSettling, rescueBytes } from './due.js'
 import { CompactionPass, type PassOutcome } from './compaction-pass.js'
 
 export interface CompactorPort {
@@ -27,7 +27,7 @@ export class Compactor {
    * others.
    */
   private queue: Partition[] = []
-  private readonly pausedUntil = new WeakMap<Partition, number>()
+  private readonly pauses = new WeakMap<Partition, { readonly untilCheck: number; readonly wasRescue: boolean }>()
   private checkCount = 0
   private checkedMs = Number.NEGATIVE_INFINITY
   private nextMaintenanceIndex = 0
@@ -55,8 +55,8 @@ export class Compactor {
   }
 
   private keepUp(partitions: readonly Partition[]): void {
-    const { settler, journal, gate } = this.shard
-    if (gate.reserve.isReached) return
+    const { settler, journal } = this.shard
+    if (!this.hasRoom) return
     for (let left = partitions.length, changes = 0; left > 0 && changes < maxChanges; left--) {
       const partition = partitions[this.nextMaintenanceIndex++ % partitions.length]!
       const { log, config } = partition
@@ -64,7 +64,8 @@ export class Compactor {
       const hasMilestone = checkpoint !== log.compaction.checkpoint
       // Otherwise each check would add a small segment that no pass can take yet.
       const isFree = this.pass?.goal.partition !== partition && !this.isPaused(partition)
-      const isToSeal = isFree && needsSealing(partition, this.checkedMs)
+      const isToSeal =
+        isFree && (needsSealing(partition, this.checkedMs) || this.isWorthRescuing(partition, log.endPosition))
       if (needsSettling(partition, this.checkedMs)) settler.settleUpTo(journal.committedPosition)
       else if (!hasMilestone && !isToSeal) continue
       if (hasMilestone) log.compaction.store(checkpoint)
@@ -82,8 +83,21 @@ export class Compactor {
     this.queue = due.map(({ partition }) => partition)
   }
 
+  private get hasRoom(): boolean {
+    const { reserve } = this.shard.gate
+    return reserve.freeBytes > reserve.compactionFloorBytes
+  }
+
+  /** On a full disk, neither the dirty ratio nor the age of the active segment delays a pass. Thinning goes by age. */
+  private isWorthRescuing({ config }: Partition, dirtyBytes: number): boolean {
+    return this.shard.gate.reserve.isReached && dirtyBytes >= rescueBytes && !config.hasDelays
+  }
+
+  /** A pass that failed outside the reserve may succeed within it. */
   private isPaused(partition: Partition): boolean {
-    return this.checkCount < (this.pausedUntil.get(partition) ?? 0)
+    const pause = this.pauses.get(partition)
+    if (pause === undefined || this.checkCount >= pause.untilCheck) return false
+    return pause.wasRescue || !this.shard.gate.reserve.isReached
   }
 
   private expiredHere({ log, config }: Partition): number {
@@ -95,7 +109,9 @@ export class Compactor {
     const tombstoneLimit = Math.min(this.expiredHere(partition), elsewhere)
     const endLimit = this.shard.archive.compactableEnd(partition)
     const expiredMs = this.checkedMs - partition.config.retentionMs
-    return { partition, tombstoneLimit, expiredMs, ...backlogOf(partition, tombstoneLimit, this.checkedMs, endLimit) }
+    const backlog = backlogOf(partition, tombstoneLimit, this.checkedMs, endLimit)
+    const isDue = backlog.isDue || this.isWorthRescuing(partition, backlog.dirtyBytes)
+    return { partition, tombstoneLimit, expiredMs, ...backlog, isDue }
   }
 
   /** Call it after each turn of the shard. */
@@ -113,8 +129,8 @@ export class Compactor {
   }
 
   private begin(partition: Partition): void {
-    const { failure, partitions, gate } = this.shard
-    if (failure !== undefined || gate.reserve.isReached) return
+    const { failure, partitions } = this.shard
+    if (failure !== undefined || !this.hasRoom) return
     if (partitions.get(partition.identity.partitionId) !== partition || !isCompactable(partition.config)) return
     if (this.isPaused(partition)) return
     const backlog = this.backlogOf(partition)
@@ -128,7 +144,10 @@ export class Compactor {
     this.shard.settler.trim(partition)
     if (outcome.kind === 'compacted') this.record(pass, outcome.result)
     if (outcome.kind !== 'compactionFailed') return
-    this.pausedUntil.set(partition, this.checkCount + pausedChecks)
+    // What a rescue has freed is room for the next one.
+    if (!pass.isRescue || pass.freedBytes <= 0) {
+      this.pauses.set(partition, { untilCheck: this.checkCount + pausedChecks, wasRescue: pass.isRescue })
+    }
     this.shard.metrics.compactionFailed()
     const message = `compaction of ${partition.name} failed and will be retried: ${outcome.message}`
     this.port.say({ kind: 'log', level: 'warn', message })

@@ -17,6 +17,9 @@ export interface Backlog {
   readonly isDue: boolean
 }
 
+/** On a full disk, this much is worth a pass. A coordinator that writes on would otherwise cause one at every check. */
+export const rescueBytes = 1 << 20
+
 export function isCompactable(config: TopicConfig): boolean {
   return config.isCompacted || config.kind === 'streams' || isThinned(config)
 }
