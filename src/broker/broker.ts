@@ -238,7 +238,7 @@ export class Broker implements ClusterAccess {
     this.around.log.auditTopic = this.gateway.audit.topic
     security.start(this.securedWith(this.gateway))
     if (member === undefined) await this.register(metadata)
-    else this.gateway.health.catchingUp = () => member.notReady()
+    this.gateway.health.member = member
     const sources = [this.clockService, this.background, member, this.archive, this.tracing]
     this.gateway.health.clusterSamples = () => sources.flatMap((source) => source?.samples() ?? [])
     this.archive?.serve(this.gateway.services)

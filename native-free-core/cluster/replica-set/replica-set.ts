@@ -41,6 +41,10 @@ export interface ReplicatedPartitions {
   /** Makes the partitions refuse writes and roll back to what is agreed. */
   takeBack(): void
   pullRequest(): PullRequest
+  /** A request that any copy answers with log starts only. */
+  logStartsRequest(): PullRequest
+  /** Returns false unless the answer is to such a request. */
+  takeLogStarts(answer: PullAnswer): boolean
   isAt(bounds: PartitionBounds): boolean
   /** Returns undefined if a segment is damaged. */
   answerPull(request: PullRequest, appliedIndex: number): PullAnswer | undefined
@@ -67,6 +71,8 @@ const claimAfterMs = 5000
 const keepAliveMs = 1000
 /** An entry of this size has no room for a batch, whose header alone takes 61 bytes. */
 const recordlessBytes = 60
+/** A copy that can't store entries asks for its leader's log starts about once a second. */
+const logStartTicks = 25
 
 export class ReplicaSet {
   readonly log: SetLog
@@ -286,6 +292,10 @@ export class ReplicaSet {
     node.tick()
     const isFollowing = node.leader !== 0 && node.leader !== this.log.raftId
     if (++this.tickCount % heartbeatTicks === 0 && isFollowing) this.options.send(node.leader, this.standing(nowMs))
+    // The entries that delete records are behind those that it has no room for.
+    const isStuck = isFollowing && !this.options.host.mayStore && !this.inSync.holds(nowMs)
+    if (isStuck && this.tickCount % logStartTicks === 0)
+      this.options.send(node.leader, this.partitions.logStartsRequest())
   }
 
   private keepAlive(nowMs: number): void {
@@ -315,7 +325,8 @@ export class ReplicaSet {
       case 'raft':
         return this.step(from, content, nowMs)
       case 'pulled':
-        return this.catchUp?.pulling.receive(content)
+        if (!this.partitions.takeLogStarts(content)) this.catchUp?.pulling.receive(content)
+        return
       case 'pull': {
         const answer = this.partitions.answerPull(content, this.log.appliedIndex)
         if (answer !== undefined) send(from, answer)

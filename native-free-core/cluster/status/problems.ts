@@ -140,7 +140,13 @@ function* brokerProblems(state: ClusterState, broker: BrokerImage, situation: Pr
     const { what, remedy } = absenceOf(state, broker, situation.replaceAfterMs)
     yield outage(what + offline, remedy)
   } else if (trouble === 'disk full') {
-    yield outage(`${name} has a full disk.${offline}`, 'Free space there, or shorten the retention of topics.')
+    const [behind, caution] = isBehind(state, brokerId)
+      ? [' Its copies are behind.', " Don't stop another broker until they have caught up."]
+      : ['', '']
+    yield outage(
+      `${name} has a full disk.${behind}${offline}`,
+      `Free space there, or shorten the retention of topics.${caution}`,
+    )
   } else if (trouble === 'disk failed') {
     yield outage(
       `${name} can't write to its disk.${offline}`,

@@ -108,6 +108,20 @@ export class ClusterControl {
     return this.state().isInSync(this.options.config.brokerId)
   }
 
+  /** Whether a leader finds a copy of this broker behind. Unlike `isInSync`, an election doesn't change that. */
+  isBehind(): boolean {
+    const state = this.state()
+    const isLate = ({ raftId, isInSync, behindMs }: MemberProgress): boolean =>
+      brokerOfCopy(raftId) === this.options.config.brokerId && !isInSync && behindMs >= inSyncMs
+    return state.cluster.sets.some((set) => state.leadOf(set)?.members.some(isLate))
+  }
+
+  /** Whether any broker is up and can store records. */
+  hasWorkingBroker(): boolean {
+    const state = this.state()
+    return state.image.brokers.some(({ brokerId }) => state.isWorking(brokerId))
+  }
+
   /** Whether this broker has handed over every set that another broker could lead. */
   leadsNothing(): boolean {
     const copies = this.ownShards().flatMap((shard) => shard.copies)

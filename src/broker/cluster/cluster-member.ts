@@ -154,12 +154,22 @@ export class ClusterMember {
     this.clearedVersion = version
   }
 
-  /** Once it has caught up, the broker is ready whenever it has a majority, however far it falls behind. */
-  notReady(): StreamBusError | undefined {
-    // A full broker can't catch up until an operator frees space, and the operator needs a ready broker to do that.
+  /** Returns an error while the disk is full and a copy is behind. Waiting doesn't end that. */
+  stuckOnFullDisk(): StreamBusError | undefined {
     const isFull = this.renewal.isRegistered && this.control.ownShards().some(({ trouble }) => trouble === 'disk full')
-    if (this.noteProgress() || isFull) {
-      return this.monitor?.problem() ?? (this.control.leaders.isAccessStale ? staleAccessError() : undefined)
+    if (!isFull || (this.noteProgress() && !this.control.isBehind())) return undefined
+    const what = "the broker's disk is nearly full, so its copies can't catch up"
+    const remedy = "Free disk space, shorten the retention, or lower diskReserveBytes. Don't stop another broker first."
+    return new StreamBusError('DISK_RESERVE_REACHED', what, { remedy })
+  }
+
+  /** Once it has caught up, the broker serves whenever it has a majority, unless a full disk keeps it behind. */
+  notReady(): StreamBusError | undefined {
+    const stuck = this.stuckOnFullDisk()
+    if (this.noteProgress() || stuck !== undefined) {
+      const problem = this.monitor?.problem() ?? (this.control.leaders.isAccessStale ? staleAccessError() : undefined)
+      // An operator needs some broker that serves, to free space.
+      return problem ?? (stuck !== undefined && this.control.hasWorkingBroker() ? stuck : undefined)
     }
     const what = this.renewal.isRegistered ? 'its copies to catch up' : 'a majority of its cluster'
     return new StreamBusError('STARTING', `the broker is waiting for ${what}`, {

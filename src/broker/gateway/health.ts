@@ -40,6 +40,12 @@ export interface HealthSources {
   readonly queues: () => readonly QueueSummary[]
 }
 
+export interface MemberHealth {
+  /** Returns an error if the broker hasn't caught up since it started, or has lost its majority. */
+  notReady(): StreamBusError | undefined
+  stuckOnFullDisk(): StreamBusError | undefined
+}
+
 /** Each group adds time series, whose number must not grow with the number of groups. */
 const groupsInMetrics = 20
 
@@ -50,8 +56,8 @@ export class Health {
   scrapedMs: number | undefined
   tlsExpiresAtMs: number | undefined
   kafkaAddresses: readonly string[] | undefined
-  /** In a cluster, returns an error if the broker hasn't caught up since it started, or has lost its majority. */
-  catchingUp: (() => StreamBusError | undefined) | undefined
+  /** Set in a cluster. */
+  member: MemberHealth | undefined
   clusterSamples: (() => readonly ScrapedSample[]) | undefined
   private readonly sources: HealthSources
   private isReady = false
@@ -73,27 +79,27 @@ export class Health {
   }
 
   /**
-   * A cluster's brokers fill their disks at the same time, so reaching the disk reserve doesn't make one of them
-   * unready.
+   * A cluster's brokers fill their disks at the same time, so the disk reserve makes one of them unready only while
+   * its copies are behind.
    */
   notReady(): StreamBusError | undefined {
-    return this.catchingUp === undefined ? this.problem() : this.notServing()
+    return this.member === undefined ? this.problem() : (this.notServing() ?? this.member.stuckOnFullDisk())
   }
 
   /**
-   * Returns why clients should avoid this broker. The disk reserve doesn't count: reads and commands that free space
-   * still work.
+   * Returns why clients should avoid this broker. The disk reserve alone doesn't count: reads and commands that free
+   * space still work.
    */
   notServing(): StreamBusError | undefined {
     if (this.sources.isStopping()) return new StreamBusError('SHUTTING_DOWN', 'the broker is being stopped')
     if (this.failure !== undefined) return this.failure
     if (!this.isReady) return new StreamBusError('STARTING', 'the broker is starting')
-    return this.catchingUp?.()
+    return this.member?.notReady()
   }
 
   /** Returns why the broker accepts no writes, if it doesn't. */
   problem(): StreamBusError | undefined {
-    const reason = this.notServing()
+    const reason = this.notServing() ?? this.member?.stuckOnFullDisk()
     if (reason !== undefined && reason.name !== 'STARTING') return reason
     const { diskFreeBytes, diskReserveBytes } = diskLevels(this.sources.threads)
     if (!this.isReady || diskFreeBytes >= diskReserveBytes) return reason

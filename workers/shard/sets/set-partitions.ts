@@ -5,7 +5,7 @@
  */
 import { errorTable } from '#core/base/errors/error-table.js'
 import { entryBytes } from '#core/storage/journal/entry-format.js'
-import { changeHeaderBytes, readChanges } from '#core/cluster/replica-set/entry-body.js'
+import { changeHeaderBytes, isBodyOf, readChanges } from '#core/cluster/replica-set/entry-body.js'
 import type { Leadership } from '#core/cluster/replica-set/leadership.js'
 import type { PartitionBounds, PullAnswer, PullRequest } from '#core/cluster/replica-set/peer-message.js'
 import type { ReplicatedPartitions } from '#core/cluster/replica-set/replica-set.js'
@@ -19,6 +19,11 @@ import type { SetContext } from './set-context.js'
 const spaceCodes = { now: 0, soon: noJournalSpace, stalled: errorTable.NOT_ENOUGH_REPLICAS.code }
 /** A pulled body may hold the largest batch and a log start. */
 export const batchOverheadBytes = entryBytes(setRecordHeaderBytes + 2 * changeHeaderBytes + 8)
+
+/** A request with this high watermark lacks no batch. */
+const beyondAll = Number.MAX_SAFE_INTEGER
+/** A smaller segment isn't worth the files of its successor. */
+const sealBytes = 1 << 20
 
 export class SetPartitions implements ReplicatedPartitions, PartitionSet {
   leadership: Leadership | undefined
@@ -139,6 +144,41 @@ export class SetPartitions implements ReplicatedPartitions, PartitionSet {
   pullRequest(): PullRequest {
     const bounds = Array.from(this.partitions.values(), boundsOf)
     return { kind: 'pull', imageVersion: this.context.openedVersion, bounds }
+  }
+
+  logStartsRequest(): PullRequest {
+    const request = this.pullRequest()
+    return { ...request, bounds: request.bounds.map((bounds) => ({ ...bounds, highWatermark: beyondAll })) }
+  }
+
+  /** The starts are agreed, so this copy may delete below them before it has their entries, as with retention. */
+  takeLogStarts({ bounds, body, reference }: PullAnswer): boolean {
+    if (bounds[0]?.highWatermark !== beyondAll) return false
+    const { shard } = this.context
+    // A leader's starts move with its own entries.
+    if (this.leadership !== undefined || shard.failure !== undefined || !isBodyOf(reference, body)) return true
+    const logStart = (partitionId: number, offset: number): void => {
+      const partition = this.partitions.get(partitionId)
+      partition?.applyLogStart(Math.min(offset, partition.highWatermark))
+    }
+    readChanges(body, { append: () => undefined, logStart })
+    try {
+      for (const partition of this.partitions.values()) this.trim(partition)
+    } catch (error) {
+      shard.takeOffline(error)
+    }
+    return true
+  }
+
+  /** No append will seal the active segment, so that is done here once all its records are deleted. */
+  private trim(partition: Partition): void {
+    const { settler, commit } = this.context.shard
+    const { log, logStartOffset } = partition
+    if (logStartOffset >= log.endOffset && log.endPosition >= sealBytes) {
+      log.roll(commit.nowMs)
+      settler.syncSoon(partition)
+    }
+    settler.trim(partition)
   }
 
   isAt(bounds: PartitionBounds): boolean {
