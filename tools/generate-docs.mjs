@@ -130,10 +130,11 @@ function renderConfiguration({
     'So that tools can copy a topic from Kafka, a number outside these ranges is accepted if Kafka 4.3 accepts it. The',
     'broker then uses the nearest value in range, which `streambus topic describe` shows.',
     '',
+    '`compression.type` applies on brokers with [`applyCompressionType`](../operating/operations.md#compression).',
     "The following settings are stored and returned to Kafka's tools, but have no effect.",
     '',
     ...Object.keys(kafkaTopicSettings)
-      .filter((name) => !(name in topicConfigRows))
+      .filter((name) => !(name in topicConfigRows) && name !== 'compression.type')
       .map((name) => `- \`${name}\``),
   ].join('\n')
 }

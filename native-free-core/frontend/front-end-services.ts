@@ -4,6 +4,7 @@
  */
 import type { BrokerConfig } from '#core/base/config/broker-config.js'
 import { type ErrorName, errorNameOf, errorTable } from '#core/base/errors/error-table.js'
+import { topicCodecOf } from './compression/topic-codec.js'
 import { isCompacted } from '#core/base/config/topic-config.js'
 import { BatchRefusalError } from '#core/base/errors/batch-refusal-error.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
@@ -135,6 +136,12 @@ export class BaseServices<Context extends BaseOperationContext = BaseOperationCo
         const topic = context.cluster.image().partitionById(id)?.topic
         return topic && timeLimitsOf(topic)
       },
+    }
+    if (context.config.applyCompressionType) {
+      this.packed.topicCodecOf = (id) => {
+        const topic = context.cluster.image().partitionById(id)?.topic
+        return topic && topicCodecOf(topic)
+      }
     }
     this.packed.schemas = this.schemaChecks = new SchemaChecks(context)
   }

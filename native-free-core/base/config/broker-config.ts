@@ -174,6 +174,9 @@ export const brokerConfigTable = {
   journalBypass: booleanRow(true,
     'While up to four partitions keep a shard\'s disk busy, sync their records in their segments instead of the '
     + 'journal, so that they are written once. Not in a cluster.'),
+  applyCompressionType: booleanRow(false,
+    'Store batches with the codec that their topic\'s compression.type names. Every Kafka client that reads such a '
+    + 'topic must have that codec.'),
   settleStartPercent: integerRow(25, 1, 90, 'percent',
     'How full a journal gets before its records move to segments.'),
   settleBytesInFlight: integerRow(8 * MiB, MiB, GiB, 'bytes',

@@ -15,6 +15,7 @@ export interface DescribedSetting {
 }
 
 const withoutEffect = "Stored for Kafka's tools. It has no effect in StreamBus."
+const ofCompression = 'The codec of the stored batches, on brokers with applyCompressionType.'
 
 /** Settings that Kafka lacks appear only where they were set. */
 export function describeKafkaSettings(entries: Readonly<Record<string, string>>): DescribedSetting[] {
@@ -28,7 +29,7 @@ export function describeKafkaSettings(entries: Readonly<Record<string, string>>)
       value: entries[name] ?? ofKind[name] ?? setting?.defaultValue ?? String(ownDefault),
       isDefault: entries[name] === undefined,
       type: setting?.type ?? 'string',
-      documentation: row?.description ?? withoutEffect,
+      documentation: row?.description ?? (name === 'compression.type' ? ofCompression : withoutEffect),
     }
   })
 }

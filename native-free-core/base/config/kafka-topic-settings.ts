@@ -4,7 +4,7 @@
  */
 export interface KafkaSetting {
   readonly type: 'boolean' | 'string' | 'int' | 'long' | 'double' | 'list'
-  /** Only settings that have no effect have a default here. The others are rows of the topic table. */
+  /** Only settings that are not rows of the topic table have a default here. Of those, only compression.type has an effect. */
   readonly defaultValue?: string
   readonly min?: number
   readonly max?: number

@@ -1,5 +1,6 @@
 /**
  * Decompresses batches on their way to a shard, and checks their records and schemas before they enter its ring.
+ * Where the topic's compression.type applies, it then gives them that codec.
  * Runs on: front-end threads; codecs on threads of their own. Touches: the shards' proxies.
  *
  * A shard doesn't do this: its other partitions would wait, and native codecs free their memory only when an event
@@ -29,6 +30,8 @@ import type { Principal } from '../auth/principal.js'
 import type { ProducedBatch, ProduceOwner, ProduceTarget } from '../shards/produce-target.js'
 import { mayWait, type WaitingBudget, waitingOverheadBytes } from '../shards/waiting-budget.js'
 import { maxQuickPackedBytes, passesQuickCheck, type QuickUnpack } from './quick-check.js'
+import type { Pack } from './packers.js'
+import { type TopicCodec, withRecords } from './topic-codec.js'
 import { UnpackingBudget } from './unpacking-budget.js'
 import type { StoreTracer } from '../tracing/store-tracer.js'
 import type { Account } from '../fair/account.js'
@@ -49,6 +52,8 @@ export interface Codecs {
   unpackerOf(codec: number): Unpack | undefined
   /** Returns undefined unless the codec is fast enough to run on this thread. */
   quickUnpackerOf?(codec: number): QuickUnpack | undefined
+  /** Returns undefined if the codec's package is not installed. */
+  packerOf?(codec: number): Pack | undefined
 }
 
 interface BatchOwner extends ProduceOwner {
@@ -78,6 +83,10 @@ interface WaitingBatch {
   /** Its topic, until the batch is known to fit that topic's schemas. */
   unchecked: TopicImage | undefined
   error?: StreamBusError
+  /** The codec that it has yet to get. */
+  wanted: TopicCodec | undefined
+  /** The batch with that codec. */
+  repacked?: Uint8Array | undefined
 }
 
 interface SenderQueue {
@@ -110,6 +119,8 @@ export class PackedBatches {
   schemas: SchemaChecks | undefined
   /** The shard sees only the first and the latest timestamp of a compressed batch, so they are checked here. */
   times: Times | undefined
+  /** Set if the broker applies compression.type. */
+  topicCodecOf: ((partitionId: number) => TopicCodec | undefined) | undefined
 
   /** `flushShards` wakes the shards that got batches. */
   constructor(
@@ -129,12 +140,25 @@ export class PackedBatches {
 
   /** Returns whether a client's batch must go through this class. */
   concerns(owner: BatchOwner, produced: ProducedBatch): boolean {
-    if (this.mustUnpack(owner, produced)) return true
+    if (this.mustUnpack(owner, produced) || this.wantedFor(produced) !== undefined) return true
     const topic = this.schemas?.topicOf(produced.partitionId)
     if (topic === undefined) return false
     const { bytes, start, length } = produced
     const batch = new RecordBatchView(bytes.subarray(start, start + length))
     return !this.schemas!.passes(topic, batch, owner.account ?? payerOf(owner))
+  }
+
+  /** Whether this thread must see every batch of the partition, so that no shard may read them from a socket. */
+  needsEveryBatch(partitionId: number): boolean {
+    return (this.schemas?.topicOf(partitionId) ?? this.topicCodecOf?.(partitionId)) !== undefined
+  }
+
+  /** Returns undefined if the batch keeps its codec. The shard refuses one that is too large as it came. */
+  private wantedFor({ partitionId, bytes, start, length }: ProducedBatch): TopicCodec | undefined {
+    const wanted = this.topicCodecOf?.(partitionId)
+    if (wanted === undefined || length <= batchHeaderBytes || length > wanted.maxBytes) return undefined
+    const codec = bytes[start + BatchLayout.attributesAt + 1]! & BatchAttribute.codecMask
+    return codec === wanted.codec ? undefined : wanted
   }
 
   /** Returns whether the batch is compressed, or follows one that waits here. */
@@ -158,7 +182,8 @@ export class PackedBatches {
     if (length > proxy.largestBatchBytes) return errorTable.MESSAGE_TOO_LARGE.code
     const isDeferred = this.quickUnpackerFor(produced) !== undefined && this.turns.isOver()
     const isChecked = !isDeferred && this.passesAtOnce(produced)
-    if (isChecked && !this.isWaiting(owner)) return proxy.produce(owner, produced)
+    const wanted = origin === 'forwarded' ? undefined : this.wantedFor(produced)
+    if (isChecked && wanted === undefined && !this.isWaiting(owner)) return proxy.produce(owner, produced)
     const queue = this.queues.get(owner) ?? { account: payerOf(owner), batches: [], deferred: [], sizeBytes: 0 }
     const cost = length + waitingOverheadBytes
     const accountBytes = this.bytesByAccount.get(queue.account)
@@ -178,11 +203,13 @@ export class PackedBatches {
       needsKeys: this.needsKeys(produced.partitionId),
       verdict: isChecked ? 'ok' : undefined,
       detail: -1,
+      wanted,
       unchecked: origin === 'forwarded' ? undefined : this.schemas?.topicOf(produced.partitionId),
     }
     queue.batches.push(batch)
     if (isDeferred && queue.deferred.push(batch) === 1) this.checkDeferredSoon(owner, queue)
     if (!isDeferred && !isChecked) this.checkFully(owner, queue, batch)
+    if (isChecked && queue.batches.length === 1) this.repackFirst(owner, queue)
     return 0
   }
 
@@ -230,6 +257,7 @@ export class PackedBatches {
   /** Passes the checked batches to their shards, and stops at the first unchecked one. */
   private release(owner: BatchOwner, queue: SenderQueue): void {
     while (queue.batches[0]?.verdict !== undefined) {
+      if (this.repackFirst(owner, queue)) break
       const batch = queue.batches.shift()!
       const cost = batch.produced.length + waitingOverheadBytes
       this.budget.usedBytes -= cost
@@ -242,9 +270,50 @@ export class PackedBatches {
     this.flushShards()
   }
 
+  /**
+   * Returns false if the queue's first batch needs no other codec. A connection's batches take turns, because each may
+   * grow to max.message.bytes.
+   */
+  private repackFirst(owner: BatchOwner, queue: SenderQueue): boolean {
+    const batch = queue.batches[0]!
+    const { wanted } = batch
+    if (wanted === undefined || batch.verdict !== 'ok' || batch.error !== undefined) return false
+    batch.wanted = batch.verdict = undefined
+    const finish = (repacked?: Uint8Array): void => {
+      batch.repacked = repacked
+      batch.verdict = 'ok'
+      this.release(owner, queue)
+    }
+    // A codec that fails loses no record: the batch is stored as it came.
+    this.repack(batch, wanted, owner.account ?? queue.account).then(finish, () => finish())
+    return true
+  }
+
+  /** Returns undefined if the batch must stay as it is. That includes one that the shard will refuse. */
+  private async repack(waiting: WaitingBatch, wanted: TopicCodec, account: Account): Promise<Uint8Array | undefined> {
+    const batch = new RecordBatchView(waiting.produced.bytes)
+    const { bytes, view } = batch
+    const isProduced =
+      batch.validate() === 'ok' && batch.sizeBytes === bytes.length && checkProducedBatch(view, 0) === 'ok'
+    const pack = this.codecs.packerOf?.(wanted.codec)
+    if (!isProduced || isCopied(view, 0, bytes.length) || pack === undefined) return undefined
+    const body = bytes.subarray(batchHeaderBytes)
+    const sizeBytes = batch.codec === 0 ? body.length : unpackedBytesOf(batch.codec, body)
+    const packed = await this.unpackingBudget.run(account, sizeBytes, async () => {
+      // A shard doesn't look into a compressed batch, so the records that it would have checked are checked here.
+      if (batch.codec === 0)
+        return (await this.inspect(waiting, batch, body, account)) === 'ok' ? pack(body) : undefined
+      const records = await this.codecs.unpackerOf(batch.codec)?.(body, sizeBytes)
+      return records && pack(records)
+    })
+    const maxBytes = Math.min(wanted.maxBytes, waiting.proxy.largestBatchBytes) - batchHeaderBytes
+    return packed === undefined || packed.length > maxBytes ? undefined : withRecords(batch, wanted.codec, packed)
+  }
+
   private handOver(owner: BatchOwner, batch: WaitingBatch): void {
-    const { proxy, produced, verdict, detail, badRecords, error } = batch
-    const { token, partitionId, acks, length: batchBytes, startedMs } = produced
+    const { proxy, verdict, detail, badRecords, error, repacked: bytes } = batch
+    const { token, partitionId, acks, length: batchBytes, startedMs } = batch.produced
+    const produced = bytes ? { ...batch.produced, bytes, length: bytes.length, sentBytes: batchBytes } : batch.produced
     const code = error?.code ?? (verdict === 'ok' ? proxy.produce(owner, produced) : codeOf(verdict!))
     if (code === 0 || acks === 0) return
     owner.produced({
@@ -286,21 +355,31 @@ export class PackedBatches {
     if (unpack === undefined) return 'ok'
     const inspect = async (): Promise<Verdict> => {
       const records = await unpack(packed, sizeBytes)
-      const isCopy = checkHeader === checkCopiedBatch
-      const limits = isCopy ? undefined : this.times?.limitsOf(waiting.produced.partitionId)
-      const nowMs = this.times?.nowMs() ?? 0
-      const isRefused = (timestamp: number): boolean => limits !== undefined && isBadTime(timestamp, limits, nowMs)
-      const problem = await checkRecords(waiting, batch, records, () => this.turns.turn(account, 'records'), isRefused)
-      // The search doesn't yield to other work, so a huge batch gets no list.
-      if (problem !== 'ok' && batch.recordCount <= recordsPerTurn) {
-        const indexes = findBadRecords(batch, { code: codeOf(problem), limits, nowMs }, records)
-        if (indexes.length > 0) waiting.badRecords = indexes
-      }
+      const problem = await this.inspect(waiting, batch, records, account)
       if (waiting.unchecked && this.schemas!.passes(waiting.unchecked, batch, account, records))
         waiting.unchecked = undefined
       return problem
     }
     return this.unpackingBudget.run(account, sizeBytes, inspect).catch(() => 'packed')
+  }
+
+  private async inspect(
+    waiting: WaitingBatch,
+    batch: RecordBatchView,
+    records: Uint8Array,
+    account: Account,
+  ): Promise<Verdict> {
+    const isCopy = isCopied(batch.view, batch.position, batch.sizeBytes)
+    const limits = isCopy ? undefined : this.times?.limitsOf(waiting.produced.partitionId)
+    const nowMs = this.times?.nowMs() ?? 0
+    const isRefused = (timestamp: number): boolean => limits !== undefined && isBadTime(timestamp, limits, nowMs)
+    const problem = await checkRecords(waiting, batch, records, () => this.turns.turn(account, 'records'), isRefused)
+    // The search doesn't yield to other work, so a huge batch gets no list.
+    if (problem !== 'ok' && batch.recordCount <= recordsPerTurn) {
+      const indexes = findBadRecords(batch, { code: codeOf(problem), limits, nowMs }, records)
+      if (indexes.length > 0) waiting.badRecords = indexes
+    }
+    return problem
   }
 }
 

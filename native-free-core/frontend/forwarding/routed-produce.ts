@@ -49,7 +49,7 @@ export class RoutedProduce implements RoutedRequest {
 
   finish(answer: Message): void {
     const { subject: code, first: baseOffset, second: logStartOffset } = answer
-    const { token, partitionId, acks, length: batchBytes, startedMs } = this.batch
+    const { token, partitionId, acks, length, sentBytes: batchBytes = length, startedMs } = this.batch
     if (acks === 0) return
     if (code === 0) this.router.fetches.knownEnds.saw(partitionId, baseOffset + 1)
     const badRecords = code === 0 ? undefined : badRecordsIn(answer)

@@ -16,6 +16,8 @@ export interface ProducedBatch {
   bytes: Uint8Array
   start: number
   length: number
+  /** The length that its owner sent, if the batch has got another codec since. The outcome reports this one. */
+  sentBytes?: number
   /** When the request came. */
   startedMs: number
   /** Set for a compressed batch while tracing is on. */

@@ -191,14 +191,14 @@ export class ShardProxy {
   }
 
   private send(owner: ProduceOwner, batch: ProducedBatch, sender: Sender): number {
-    const { acks, length, startedMs } = batch
+    const { acks, length, sentBytes = length, startedMs } = batch
     const bodyBytes = ProduceRequest.batchAt + length
     if (bodyBytes > this.largestBody) return tooLarge
     const reserve = acks === 0 ? 0 : ringFrameBytes(ProduceReply.sizeBytes + refusalBytesFor(recordsIn(batch)))
     const at = this.claim(sender, RequestType.produce, bodyBytes, reserve)
     if (at < 0 && !this.hasBudget(sender, RequestType.produce, bodyBytes)) return throttled
     const slot =
-      acks === 0 ? noSlot : this.takeSlot(owner, undefined, batch.token, batch.partitionId, length, startedMs)
+      acks === 0 ? noSlot : this.takeSlot(owner, undefined, batch.token, batch.partitionId, sentBytes, startedMs)
     const enteredMs = acks === 0 || this.stages === undefined ? 0 : this.stages.enter(startedMs)
     if (acks !== 0) {
       this.isTimed[slot] = enteredMs > 0

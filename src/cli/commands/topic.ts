@@ -91,7 +91,8 @@ function warnOfIgnored(entries: Entries): void {
   const inForce = effectiveTopicConfig(plain)
   for (const [entry, text] of Object.entries(plain)) {
     const value = inForce[entry]
-    if (value === undefined) printStderr(`${entry} is stored for Kafka's tools, but has no effect`)
+    if (entry === 'compression.type') printStderr(`${entry} applies only on brokers with applyCompressionType: true`)
+    else if (value === undefined) printStderr(`${entry} is stored for Kafka's tools, but has no effect`)
     else if (text !== '' && value !== text)
       printStderr(`${entry} is out of range; the broker uses ${entryText(entry, value)}`)
   }

@@ -96,7 +96,7 @@ export const otherKeys: readonly (readonly [RegExp, Fate, reason: string])[] = [
   [/^delete\.topic\.enable$/, 'not supported', 'Whoever has the right can delete a topic.'],
   [/^log\.cleaner\.enable$/, 'not supported', 'Topics with cleanup.policy=compact are always compacted.'],
   [/^unclean\.leader\./, 'not supported', 'A copy that lacks acknowledged records never becomes the leader by itself.'],
-  [/^compression\./, 'not supported', 'Batches keep the compression of their producer.'],
+  [/^compression\./, 'not supported', 'Set compression.type on each topic, and applyCompressionType on the brokers.'],
   [
     /^(group\.(share|streams)|share)\./,
     'not supported',

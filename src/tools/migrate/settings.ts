@@ -89,6 +89,7 @@ function whyNotToStreamBus({ name, value }: DescribedSetting): string | undefine
   if (topicRowOf(name) !== undefined)
     return alwaysSet.has(name) || isAccepted(name, value) ? undefined : "StreamBus doesn't accept the value"
   if (kafkaSettingOf(name)?.defaultValue === value) return ''
+  if (name === 'compression.type') return 'it has no effect in StreamBus unless the brokers have applyCompressionType'
   return kafkaSettingOf(name) === undefined ? 'StreamBus has no such setting' : 'it has no effect in StreamBus'
 }
 

@@ -54,10 +54,11 @@ export const differences: readonly Difference[] = [
   {
     subject: 'Batches',
     behaviour:
-      "They keep their producer's compression. Without a producer id, their epoch and sequence read as -1. A time " +
+      "They keep their producer's compression, unless the broker has `applyCompressionType`. " +
+      'Without a producer id, their epoch and sequence read as -1. A time ' +
       'before 1970 is kept, but no look-up finds it. A malformed batch is refused where Kafka repairs it, and its ' +
       'error code may differ.',
-    reason: 'The broker never packs records again.',
+    reason: 'By default, the broker stores the bytes that it was sent.',
     lines: [
       /\(topic with a codec\) .*\.attributes: Kafka 1, StreamBus 0/,
       /\(no timestamp, largest\) .*\.offset: Kafka 0, StreamBus -1/,

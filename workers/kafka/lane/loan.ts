@@ -38,8 +38,7 @@ export function mayLend({ broker, connection, verdicts }: LoanParts): boolean {
   if (rates?.producer_byte_rate !== undefined || rates?.request_percentage !== undefined) return false
   const { topics } = verdicts
   if (topics.reduce((sum, { partitions }) => sum + partitions.length, 0) > maxPartitions) return false
-  const { schemas } = broker.services.packed
-  return topics.every(({ partitions }) => schemas?.topicOf(partitions[0]!.partitionId) === undefined)
+  return !topics.some(({ partitions }) => broker.services.packed.needsEveryBatch(partitions[0]!.partitionId))
 }
 
 export class Loan {

@@ -32,8 +32,7 @@ export function obstacleOf({ context }: FrontEndServices, session: BinarySession
 
 /** Whether nothing on main has to look at the session's batches for the topic. */
 export function admits({ admission, packed }: FrontEndServices, session: BinarySession, topic: TopicImage): boolean {
-  const hasSchemas = packed.schemas?.topicOf(topic.partitions[0]!.partitionId) !== undefined
-  return !hasSchemas && admission.admitsEveryBatch(session, topic)
+  return !packed.needsEveryBatch(topic.partitions[0]!.partitionId) && admission.admitsEveryBatch(session, topic)
 }
 
 export class Grant {
