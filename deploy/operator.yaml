@@ -88,11 +88,16 @@ spec:
                   message: storage.deletionPolicy can't change while the cluster is paused
               properties:
                 brokers:
-                  description: The number of brokers. Surplus ones are drained before they stop.
+                  description: The number of brokers, 3 or more, or 1 for development. Surplus ones are drained.
                   type: integer
                   default: 3
-                  minimum: 3
+                  minimum: 1
                   maximum: 64
+                  x-kubernetes-validations:
+                    - rule: self != 2
+                      message: two brokers survive no failure; use 1, or 3 or more
+                    - rule: (self == 1) == (oldSelf == 1)
+                      message: can't change to or from 1; restore a backup into a new cluster instead
                 image:
                   description: The brokers' image. Without it, a new cluster takes the operator's, and keeps that.
                   type: string
@@ -230,6 +235,8 @@ spec:
                   x-kubernetes-validations:
                     - rule: has(self.url) != has(self.claimName)
                       message: set either url or claimName
+                    - rule: '!has(self.serviceAccountName) || !has(self.credentialsSecretName)'
+                      message: set either serviceAccountName or credentialsSecretName, whose keys would hide the role
                   properties:
                     url:
                       description: s3://BUCKET/PREFIX?region=REGION
@@ -245,6 +252,11 @@ spec:
                       pattern: '^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$'
                     credentialsSecretName:
                       description: AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.
+                      type: string
+                      maxLength: 253
+                      pattern: '^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$'
+                    serviceAccountName:
+                      description: The pods' account, whose role may use the bucket.
                       type: string
                       maxLength: 253
                       pattern: '^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$'
@@ -612,6 +624,8 @@ rules:
     verbs: [patch]
   # On OpenShift, a namespace names the user ids that its pods may have.
   - { apiGroups: [''], resources: [namespaces], verbs: [get] }
+  # No broker stops for a pod whose service account is missing.
+  - { apiGroups: [''], resources: [serviceaccounts], verbs: [get] }
   - { apiGroups: [''], resources: [services], verbs: [get, list, create, patch, delete] }
   - { apiGroups: [''], resources: [persistentvolumeclaims], verbs: [get, list, patch, delete] }
   - { apiGroups: [''], resources: [pods], verbs: [list, delete] }

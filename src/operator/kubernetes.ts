@@ -12,6 +12,7 @@ export const apiVersions = {
   Pod: 'v1',
   Secret: 'v1',
   Service: 'v1',
+  ServiceAccount: 'v1',
   StatefulSet: 'apps/v1',
   NetworkPolicy: 'networking.k8s.io/v1',
   PodDisruptionBudget: 'policy/v1',
@@ -29,6 +30,7 @@ interface Bodies {
   readonly Pod: k8s.V1Pod
   readonly Secret: k8s.V1Secret
   readonly Service: k8s.V1Service
+  readonly ServiceAccount: object
   readonly StatefulSet: k8s.V1StatefulSet
   readonly NetworkPolicy: object
   readonly PodDisruptionBudget: k8s.V1PodDisruptionBudget

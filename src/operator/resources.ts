@@ -67,6 +67,7 @@ export interface ClusterSpec {
     readonly url?: string
     readonly claimName?: string
     readonly credentialsSecretName?: string
+    readonly serviceAccountName?: string
     readonly keySecretName?: string
   }
   readonly restore?: {

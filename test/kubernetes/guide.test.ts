@@ -91,7 +91,8 @@ describe('the guide to Kubernetes', function () {
       JSON.stringify(resource('Cluster', 'all', Object.assign({}, ...specs))),
     )
     const mistakes: [string, object, string][] = [
-      ['sbc/bus', { brokers: 2 }, 'greater than or equal to 3'],
+      ['sbc/bus', { brokers: 2 }, 'use 1, or 3 or more'],
+      ['sbc/bus', { brokers: 1 }, 'to or from 1'],
       ['sbc/bus', { slots: 4 }, 'is fixed'],
       ['sbc/bus', { storage: { size: '5Gi' } }, '5Gi is less than 10Gi'],
       ['sbc/bus', { storage: { size: '20GB' } }, 'such as 10Gi'],

@@ -57,11 +57,16 @@
                   message: storage.deletionPolicy can't change while the cluster is paused
               properties:
                 brokers:
-                  description: The number of brokers. Surplus ones are drained before they stop.
+                  description: The number of brokers, 3 or more, or 1 for development. Surplus ones are drained.
                   type: integer
                   default: 3
-                  minimum: 3
+                  minimum: 1
                   maximum: 64
+                  x-kubernetes-validations:
+                    - rule: self != 2
+                      message: two brokers survive no failure; use 1, or 3 or more
+                    - rule: (self == 1) == (oldSelf == 1)
+                      message: can't change to or from 1; restore a backup into a new cluster instead
                 image:
                   description: The brokers' image. Without it, a new cluster takes the operator's, and keeps that.
                   type: string
@@ -186,6 +191,8 @@
                   x-kubernetes-validations:
                     - rule: has(self.url) != has(self.claimName)
                       message: set either url or claimName
+                    - rule: '!has(self.serviceAccountName) || !has(self.credentialsSecretName)'
+                      message: set either serviceAccountName or credentialsSecretName, whose keys would hide the role
                   properties:
                     url:
                       description: s3://BUCKET/PREFIX?region=REGION
@@ -198,6 +205,8 @@
                       {{- include "streambus.reference" "A claim that all brokers can mount." | nindent 22 }}
                     credentialsSecretName:
                       {{- include "streambus.reference" "AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY." | nindent 22 }}
+                    serviceAccountName:
+                      {{- include "streambus.reference" "The pods' account, whose role may use the bucket." | nindent 22 }}
                     keySecretName:
                       {{- include "streambus.reference" "Its entry `key` encrypts the archive." | nindent 22 }}
                 restore:

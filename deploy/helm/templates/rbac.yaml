@@ -23,6 +23,8 @@ rules:
     verbs: [patch]
   # On OpenShift, a namespace names the user ids that its pods may have.
   - { apiGroups: [''], resources: [namespaces], verbs: [get] }
+  # No broker stops for a pod whose service account is missing.
+  - { apiGroups: [''], resources: [serviceaccounts], verbs: [get] }
   - { apiGroups: [''], resources: [services], verbs: [get, list, create, patch, delete] }
   - { apiGroups: [''], resources: [persistentvolumeclaims], verbs: [get, list, patch, delete] }
   - { apiGroups: [''], resources: [pods], verbs: [list, delete] }

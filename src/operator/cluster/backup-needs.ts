@@ -1,5 +1,5 @@
 /**
- * Checks the Secrets and the claim that spec.backup names, so that no broker stops for a pod that can't start.
+ * Checks the Secrets, the service account and the claim that spec.backup names, so that no broker stops for a pod that can't start.
  * Runs on: the operator. Touches: the API server (reads).
  */
 import { createHash } from 'node:crypto'
@@ -9,7 +9,7 @@ import { filesOf } from '../secrets.js'
 
 export interface BackupNeeds {
   readonly fault?: string
-  /** Changes with the Secrets. Brokers read them only when they start, so the pods roll then. */
+  /** Changes with the Secrets and the role. Brokers get them only when they start, so the pods roll then. */
   readonly digest?: string
 }
 
@@ -29,6 +29,12 @@ export async function checkBackupNeeds(kubernetes: Kubernetes, { metadata, spec 
     if (claim === undefined) return missing('claimName', 'there is no such claim')
   }
   const hash = createHash('sha256').update(metadata.uid)
+  if (backup.serviceAccountName !== undefined) {
+    const account = await kubernetes.get('ServiceAccount', metadata.namespace, backup.serviceAccountName)
+    if (account === undefined) return missing('serviceAccountName', 'there is no such service account')
+    const annotations = Object.entries(account.metadata.annotations ?? {})
+    hash.update(JSON.stringify(annotations.filter(([key]) => key.startsWith('eks.amazonaws.com/')).sort()))
+  }
   for (const [field, keys] of entries) {
     if (backup[field] === undefined) continue
     const secret = await kubernetes.get('Secret', metadata.namespace, backup[field])

@@ -12,6 +12,7 @@ import type { Cluster } from '../resources.js'
 import { ports, serviceHostOf } from './addresses.js'
 import type { Credentials } from './credentials.js'
 import type { BrokerView, PodFacts } from './observation.js'
+import { documentOfSingle, isSingle } from './single-broker.js'
 
 const timeoutMs = 3000
 
@@ -39,7 +40,7 @@ export class BrokerLink {
     try {
       const session = this.session ?? (await open(cluster, credentials, usable[this.failures % usable.length]!))
       this.session = { ...session, credentials }
-      return await viewOf(session.client)
+      return await viewOf(session.client, cluster)
     } catch (error) {
       this.failures++
       this.close()
@@ -81,9 +82,12 @@ async function open(cluster: Cluster, credentials: Credentials, { uid, address =
   return { client, podUid: uid, credentials }
 }
 
-async function viewOf(client: Client): Promise<BrokerView> {
-  const status: Partial<BrokerView> = await client.admin().clusterStatus({ signal: AbortSignal.timeout(timeoutMs) })
-  const { clusterId, cluster, archive, topics = 0, uptimeMs = 0 } = status
+async function viewOf(client: Client, { spec }: Cluster): Promise<BrokerView> {
+  const status: Partial<BrokerView> & { readonly version?: string } = await client
+    .admin()
+    .clusterStatus({ signal: AbortSignal.timeout(timeoutMs) })
+  const { clusterId, archive, topics = 0, uptimeMs = 0, version = '' } = status
+  const cluster = status.cluster ?? (isSingle(spec) ? documentOfSingle(version, uptimeMs) : undefined)
   if (!clusterId || cluster === undefined) throw new Error('The broker is still starting.')
   const settings = Object.fromEntries((await describeRows(client, 'settings')).map(({ name, value }) => [name, value]))
   return { clusterId, cluster, archive, topics, uptimeMs, settings }

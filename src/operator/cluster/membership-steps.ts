@@ -7,7 +7,7 @@ import type { BrokerStatus, ClusterDocument } from '#core/cluster/status/cluster
 import { idsBelow } from './addresses.js'
 import { trustedView, reasonToWait } from './stability.js'
 import type { Action, ClaimFacts, Observation, Step } from './observation.js'
-import { founderCount } from './settings.js'
+import { founderCountOf } from './single-broker.js'
 
 const shrinking = (message: string, action: Action): Step => ({ reason: 'Shrinking', message, action })
 
@@ -24,9 +24,9 @@ function holdsCopies(document: ClusterDocument, id: number): boolean {
 }
 
 /** A cluster that starts on kept volumes may have more brokers than its spec, and may need them for its majority. */
-export function startingReplicas({ claims }: Observation): number {
+export function startingReplicas({ claims, cluster }: Observation): number {
   const used = claims.filter(({ membership, isEnding, capacity }) => membership !== 'retired' && !isEnding && capacity)
-  return Math.max(founderCount, ...used.map(({ id }) => id + 1))
+  return Math.max(founderCountOf(cluster.spec), ...used.map(({ id }) => id + 1))
 }
 
 export function growStep(observation: Observation): Step | undefined {
@@ -42,6 +42,7 @@ export function growStep(observation: Observation): Step | undefined {
   const unplaced = idsBelow(replicas).find((id) => !claims.some((claim) => claim.id === id && claim.capacity))
   const next =
     replicas === 0 ? startingReplicas(observation) : Math.min(cluster.spec.brokers, (unplaced ?? replicas) + 1)
+  const founderCount = founderCountOf(cluster.spec)
   const wanted = Math.min(limit, Math.max(founderCount, next, ...claims.filter(isMember).map(({ id }) => id + 1)))
   if (wanted > replicas) {
     return { reason: 'Growing', message: `Scaling to ${wanted} pods.`, action: { type: 'scale', replicas: wanted } }
@@ -55,6 +56,7 @@ export function growStep(observation: Observation): Step | undefined {
 export function addStep(observation: Observation): Step | undefined {
   const document = trustedView(observation)?.cluster
   if (document === undefined) return undefined
+  const founderCount = founderCountOf(observation.cluster.spec)
   const claim = observation.claims.find(({ id, membership }) => {
     const isWanted = id >= founderCount && id < observation.cluster.spec.brokers && brokerIn(document, id) !== undefined
     if (!isWanted || membership === 'added') return false

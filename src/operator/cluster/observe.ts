@@ -13,6 +13,7 @@ import { hashAnnotation, manifestsOf } from './manifests.js'
 import type { Observation } from './observation.js'
 import { namespaceIdsOf } from './pod-ids.js'
 import { specFault } from './settings.js'
+import { sizeFault } from './single-broker.js'
 
 /** What lasts from one round to the next. Losing it is harmless. */
 export interface ObserverState {
@@ -44,6 +45,7 @@ export async function observe(
   const replicas = set?.spec?.replicas
   const nowMs = Date.now()
   const pods = numbered(allPods, name).map((pod) => podFactsOf(pod, set?.status?.updateRevision, nowMs))
+  const claims = numbered(allClaims, `data-${name}`).map(claimFactsOf)
 
   const balanced = services.filter((service) => isOwn(service) && service.spec?.type === 'LoadBalancer')
   const reach = {
@@ -62,7 +64,7 @@ export async function observe(
   const hashOf = (object: Named | undefined): string | undefined => object?.metadata.annotations?.[hashAnnotation]
   return {
     cluster,
-    specFault: specFault(cluster) ?? backup.fault,
+    specFault: sizeFault(cluster.spec, set, claims) ?? specFault(cluster) ?? backup.fault,
     certificateFault: credentials.fault,
     stale: wanted.filter((manifest) => hashOf(counterpartOf(manifest, intact)) !== hashOf(manifest)),
     surplus: services.filter((one) => isOwn(one) && !counterpartOf(one, wanted) && !one.metadata.deletionTimestamp),
@@ -70,7 +72,7 @@ export async function observe(
     isSetCurrent: set?.status?.observedGeneration === set?.metadata.generation,
     maxUnavailable: budget && Number(budget.spec?.maxUnavailable),
     pods,
-    claims: numbered(allClaims, `data-${name}`).map(claimFactsOf),
+    claims,
     ...(typeof answer === 'string' ? { view: undefined, viewError: answer } : { view: answer }),
     servicesWithoutAddress: balanced.filter((one) => addressesOf(one).length === 0).map((one) => one.metadata.name),
     podsWithOldCertificate: await link.podsWithOldCertificate(cluster, credentials, pods),

@@ -57,6 +57,8 @@ export function podTemplateOf(cluster: Cluster, { image, backupDigest, namespace
   const [runAsUser = imageId, fsGroup = imageId] = namespaceIds?.split(':').map(Number) ?? []
   const spec: V1PodSpec = {
     terminationGracePeriodSeconds: Math.ceil(Number(shutdownMs) / 1000) + 15,
+    ...(cluster.spec.backup?.serviceAccountName && { serviceAccountName: cluster.spec.backup.serviceAccountName }),
+    // A cloud mounts the role's token by itself, and that one doesn't open the Kubernetes API.
     automountServiceAccountToken: false,
     // A Service named streambus-something would add variables that the broker takes for misspelt settings.
     enableServiceLinks: false,

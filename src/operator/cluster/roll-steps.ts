@@ -4,6 +4,7 @@
  */
 import { trustedView, reasonToWait, reasonToWaitForBrokers } from './stability.js'
 import type { Observation, PodFacts, Step } from './observation.js'
+import { isSingle } from './single-broker.js'
 
 /** A broker that fails soon after its start then stops the roll, and clients have time to find it again. */
 export const minUptimeMs = 10_000
@@ -25,9 +26,12 @@ export function rollStep(observation: Observation): Step | undefined {
   const young = brokers.find(({ forMs }) => forMs < minUptimeMs)
   if (young) return wait(`Waiting until broker ${young.brokerId} has run for ${minUptimeMs / 1000} s.`)
   const pod = outdated.filter(({ id }) => id !== metadataLeader).at(-1) ?? outdated[0]!
-  const pausesWrites = sets.some(
-    ({ partitions, copies }) => partitions > 0 && copies.length < 3 && copies.some((copy) => copy.brokerId === pod.id),
-  )
+  const pausesWrites =
+    isSingle(observation.cluster.spec) ||
+    sets.some(
+      ({ partitions, copies }) =>
+        partitions > 0 && copies.length < 3 && copies.some((copy) => copy.brokerId === pod.id),
+    )
   const warning = pausesWrites ? ' Its partitions with fewer than three copies are unavailable meanwhile.' : ''
   const message = `Replacing ${pod.name}.${warning}`
   return { reason: 'Rolling', message, isWarning: pausesWrites, action: { type: 'evict', pod } }

@@ -9,8 +9,8 @@ import { combine, valueOfText } from '#src/broker/config/config-layers.js'
 import { messageOf } from '../reporter.js'
 import { amountOf, type Cluster, type ClusterSpec, type Texts, textsOf } from '../resources.js'
 import { forBroker, idsBelow, podDomainOf, ports } from './addresses.js'
+import { founderCountOf, isSingle } from './single-broker.js'
 
-export const founderCount = 3
 export const mounts = {
   data: '/var/lib/streambus',
   tls: '/etc/streambus/tls',
@@ -53,15 +53,18 @@ export function podSettingsOf(cluster: Cluster): Texts {
   const { spec, metadata } = cluster
   const { backup, resources } = spec
   const cores = Math.floor(amountOf(resources.requests?.['cpu'] ?? resources.limits?.['cpu']))
+  const founders = idsBelow(founderCountOf(spec))
   return textsOf({
     shards: Math.min(spec.slots, Math.max(1, cores - 1)),
     pinShards: false,
     ...restartSettingsOf(spec),
     // The volume's root belongs to root, and may hold lost+found.
     dataFolder: `${mounts.data}/data`,
-    clusterPeers: idsBelow(founderCount).map((id) => `${metadata.name}-${id}.${podDomainOf(cluster)}:${ports.peers}`),
-    clusterSlots: spec.slots,
-    clusterSecretFile: `${mounts.brokers}/secret`,
+    ...(!isSingle(spec) && {
+      clusterPeers: founders.map((id) => `${metadata.name}-${id}.${podDomainOf(cluster)}:${ports.peers}`),
+      clusterSlots: spec.slots,
+      clusterSecretFile: `${mounts.brokers}/secret`,
+    }),
     tokensFile: `${mounts.brokers}/tokens.yaml`,
     tlsCertificateFile: `${mounts.tls}/tls.crt`,
     tlsKeyFile: `${mounts.tls}/tls.key`,

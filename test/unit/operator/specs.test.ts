@@ -4,9 +4,11 @@
  */
 import { expect } from 'chai'
 import { certificateFault, currentAuthority, currentCertificate } from '#src/operator/cluster/certificates.js'
+import { checkBackupNeeds } from '#src/operator/cluster/backup-needs.js'
 import { hashAnnotation, manifestsOf } from '#src/operator/cluster/manifests.js'
 import { podTemplateOf } from '#src/operator/cluster/pod-template.js'
 import { podSettingsOf, specFault } from '#src/operator/cluster/settings.js'
+import { sizeFault } from '#src/operator/cluster/single-broker.js'
 import { clusterWith } from './model-cluster.js'
 
 describe("a cluster's spec", () => {
@@ -23,6 +25,37 @@ describe("a cluster's spec", () => {
     expect(specFault(clusterWith({ backup: { url: 's3://key:hush@bucket' } })))
       .to.match(/^spec.backup/)
       .and.not.contain('hush')
+  })
+
+  it('runs one broker without peers, and never turns it into several or the other way round', () => {
+    expect(podSettingsOf(clusterWith({ brokers: 1 }))).not.to.have.any.keys('clusterPeers', 'clusterSecretFile')
+    expect(specFault(clusterWith({ brokers: 1 }))).to.equal(undefined)
+    const faultOf = (brokers: number, before?: number, claims = [{ id: 0 }]) => {
+      const set: any = before && { spec: { template: templateOf({ brokers: before }) } }
+      return sizeFault(clusterWith({ brokers }).spec, set, claims)
+    }
+    expect([faultOf(1), faultOf(1, 1), faultOf(3), faultOf(5, 3)]).to.deep.equal(Array(4).fill(undefined))
+    expect(faultOf(3, 1)).to.include('founded with one broker')
+    expect(faultOf(1, 3)).to.include('founded with several')
+    expect(faultOf(1, undefined, [{ id: 2 }])).to.include('founded with several')
+    expect(faultOf(2)).to.include('use 1, or 3 or more')
+  })
+
+  it("runs the pods under the backup's service account, and rolls them when its role changes", async () => {
+    const backup = { url: 's3://bucket', serviceAccountName: 'backups' }
+    expect(templateOf({ backup }).spec).to.include({
+      serviceAccountName: 'backups',
+      automountServiceAccountToken: false,
+    })
+    const needsWith = (annotations?: object) =>
+      checkBackupNeeds(
+        { get: async () => annotations && { metadata: { annotations } } } as any,
+        clusterWith({ backup }),
+      )
+    const role = (arn: string) => ({ 'eks.amazonaws.com/role-arn': arn })
+    expect((await needsWith()).fault).to.include('no such service account')
+    expect(await needsWith({ ...role('a'), note: 'other' })).to.deep.equal(await needsWith(role('a')))
+    expect(await needsWith(role('b'))).not.to.deep.equal(await needsWith(role('a')))
   })
 
   it('gives a broker one shard less than its cores', () => {
