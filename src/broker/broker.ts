@@ -395,6 +395,7 @@ export class Broker implements ClusterAccess {
       address: () => this.address(),
       endOf: async (partitionId) => this.gateway!.endOf(partitionId),
       checkCapacity: (topics, factor) => this.changes!.partitionLimit.checkMoreCopies(topics, factor),
+      maxPartitions: () => this.changes?.partitionLimit.maxPartitions ?? 0,
       startMetadata: () => this.startMetadata(thread),
       onFatal: (error) => this.fatal(error),
     })

@@ -150,8 +150,8 @@ export class Admin {
   }
 
   /**
-   * Lets the cluster choose the brokers of a topic's assigned partitions again, or of those in `partitions`. Returns the
-   * partitions that had an assignment. The cluster moves them afterwards.
+   * Lets the cluster choose the brokers of a topic's assigned partitions again, or of those in `partitions`. Returns
+   * the partitions that had an assignment. The cluster moves them afterwards.
    */
   async unassignPartitions(
     topic: string,

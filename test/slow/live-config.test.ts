@@ -255,6 +255,8 @@ describe('a key that needs no restart', function () {
     archiveBytesPerSecond: 'test/archive/restore.test.ts',
     archiveCacheBytes: 'test/archive/tiering.test.ts',
     replaceAfterMs: 'test/cluster/repair.test.ts',
+    balanceByLoad: 'test/cluster/balancing.test.ts',
+    balanceIntervalMs: 'test/cluster/balancing.test.ts',
     compactionCheckIntervalMs: 'test/scenario/compaction.test.ts',
     compactionBytesPerSecond: 'test/scenario/compaction.test.ts',
     catchUpBytesPerSecond: 'test/cluster/repair.test.ts',

@@ -1341,6 +1341,12 @@ test: 'unit/http/http-api.test.ts > frees the seat',
       test: 'unit/planner/planner.test.ts > lets only a few copies catch up at once',
     },
     {
+      what: 'Moves for [balancing by load](../operating/balancing.md)',
+      limit: 'one at a time, `balanceIntervalMs` apart',
+      effect: 'The next one waits.',
+      test: 'unit/planner/load.test.ts > makes one move at a time',
+    },
+    {
       what: 'Partitions that move at once',
       limit: count(fixedLimits.movingPartitions),
       effect: 'The others wait for their turn.',

@@ -91,6 +91,11 @@ export const brokerConfigTable = {
     'After this long without contact with the cluster\'s metadata, the broker refuses all clients but the admins of '
     + 'its tokens file, because it may have missed a revocation. 0 never does, and less than 5 s counts as 5 s.',
     whileRunning),
+  balanceByLoad: booleanRow(false,
+    'Move partitions to even out the bytes on disk and the leaders\' traffic. Set it for the whole cluster; see '
+    + 'docs/operating/balancing.md.', whileRunning),
+  balanceIntervalMs: integerRow(300_000, 5000, dayMs, 'ms',
+    'The least time between two moves of balanceByLoad, and the time over which traffic is measured.', whileRunning),
   shardLinks: booleanRow(true,
     'Let busy shards replicate over connections of their own to `peerPort`, which lowers latency.'),
   catchUpBytesPerSecond: integerRow(128 * MiB, MiB, anyBytes, 'bytes',

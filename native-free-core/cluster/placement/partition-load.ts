@@ -18,6 +18,11 @@ export function factorOf(cluster: ClusterImage | undefined, home: Home): number 
   return 'setId' in home ? cluster!.sets[home.setId]!.replicationFactor : 1
 }
 
+/** The broker that is meant to lead the home's partitions. */
+export function leaderAt(cluster: ClusterImage, home: Home): number {
+  return 'setId' in home ? cluster.sets[home.setId]!.preferredLeader : home.brokerId
+}
+
 /** The number of copies that a partition without an assignment should have. */
 export function wantedFactorOf(cluster: ClusterImage | undefined, { topic, partition }: PartitionPlace): number {
   return topic.wantedFactor ?? factorOf(cluster, homeOf(partition))
@@ -124,7 +129,7 @@ export class PartitionLoad {
   }
 
   private leaderOf(home: Home): number {
-    return 'setId' in home ? this.cluster.sets[home.setId]!.preferredLeader : home.brokerId
+    return leaderAt(this.cluster, home)
   }
 
   private shardKey(home: Home, partitionId: number): number {

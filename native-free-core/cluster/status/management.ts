@@ -3,10 +3,17 @@
  * Runs on: main, the command line. Touches: types only.
  */
 import type { ManageClusterRequest } from '#core/wire/protocol/codecs.generated.js'
+import type { LoadPreview } from '../planner/plan-load.js'
 
 export interface ClusterManagement {
   /** Rejects with StreamBusError. */
   run(request: ManageClusterRequest): Promise<object>
+}
+
+/** The answer to `preview-balance`, with the settings of the metadata's leader. */
+export interface BalancePreview extends LoadPreview {
+  readonly isOn: boolean
+  readonly intervalMs: number
 }
 
 /** The answer to `preview-recover`. */

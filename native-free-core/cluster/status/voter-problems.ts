@@ -19,7 +19,7 @@ export function voterProblems(
   return racks.flatMap((rack): ClusterProblem[] => {
     const { length } = brokers.filter((broker) => broker.rack === rack && voters.includes(broker.brokerId))
     if (rack === '' || length < 2 || 2 * length < voters.length) return []
-    const what = `Rack ${rack} has ${length} of the metadata's ${voters.length} voters: the others have no majority without it.`
-    return [{ severity: 'note', what, remedy }]
+    const has = `Rack ${rack} has ${length} of the metadata's ${voters.length} voters`
+    return [{ severity: 'note', what: `${has}: the others have no majority without it.`, remedy }]
   })
 }

@@ -9,7 +9,7 @@
  *  +---------+---------+------------------------------ - -
  *
  * No single number is torn, but a slot's numbers can be from different moments, up to a second old. They are for
- * display only, and no decision may depend on them.
+ * display and for the balancer's estimates. Nothing that must be exact may depend on them.
  */
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
 

@@ -2069,7 +2069,7 @@ export function readAlterBrokerConfigResponse(reader: ByteReader): AlterBrokerCo
 
 /** Changes who holds what in a cluster. The answer comes when the wish is stored; ClusterStatus shows the progress. */
 export interface ManageClusterRequest {
-  /** add, drain, remove, replace-disk, replicate, unassign, rebalance, preview-rebalance, recover or preview-recover. */
+  /** add, drain, remove, replace-disk, replicate, unassign, rebalance, preview-rebalance, preview-balance, recover or preview-recover. */
   readonly action: string
   /** For add, drain, remove and replace-disk. */
   readonly brokerId: number

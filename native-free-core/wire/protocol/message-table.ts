@@ -690,7 +690,7 @@ export const messageRows: Readonly<Record<string, MessageRow>> = {
       + 'progress.',
     fields: [
       field('action', 'string', 'add, drain, remove, replace-disk, replicate, unassign, rebalance, preview-rebalance, '
-        + 'recover or preview-recover.'),
+        + 'preview-balance, recover or preview-recover.'),
       field('brokerId', 'i32', 'For add, drain, remove and replace-disk.'),
       field('copies', 'i16', 'For replicate: the new replication factor.'),
       field('names', 'string[]', 'For replicate: the topics, or none for all. For unassign: a topic, then the numbers '

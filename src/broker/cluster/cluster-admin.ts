@@ -17,6 +17,7 @@ import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { PartitionImage, TopicImage } from '#core/cluster/metadata/metadata-image.js'
 import type { ManageClusterRequest } from '#core/wire/protocol/codecs.generated.js'
 import type { ControlOptions } from './control-options.js'
+import type { LoadBalancer } from './load-balancer.js'
 import { SetRecovery } from './set-recovery.js'
 
 const proposalsAtOnce = 32
@@ -35,8 +36,10 @@ export class ClusterAdmin implements ClusterManagement {
   private readonly options: ControlOptions
   private readonly state: () => ClusterState
   private readonly recovery: SetRecovery
+  private readonly balancer: LoadBalancer
 
-  constructor(options: ControlOptions, state: () => ClusterState) {
+  constructor(options: ControlOptions, state: () => ClusterState, balancer: LoadBalancer) {
+    this.balancer = balancer
     this.options = options
     this.state = state
     this.recovery = new SetRecovery(options, state)
@@ -62,6 +65,8 @@ export class ClusterAdmin implements ClusterManagement {
         return this.rebalance()
       case 'preview-rebalance':
         return this.preview()
+      case 'preview-balance':
+        return this.balancer.preview()
       case 'recover':
         return this.recovery.run(names)
       case 'preview-recover':
@@ -155,7 +160,7 @@ export class ClusterAdmin implements ClusterManagement {
     const copies = Math.max(0, ...assigned.map((partition) => factorOf(cluster, homeOf(partition))))
     if (copies > (topic.wantedFactor ?? copies)) {
       throw refusal(
-        `without their assignment, partitions of topic ${name} would go from ${copies} copies to ${topic.wantedFactor}. ` +
+        `once unassigned, partitions of topic ${name} would go from ${copies} copies to ${topic.wantedFactor}. ` +
           `Choose the topic's number first: streambus cluster replicate ${name} -r ${copies}`,
       )
     }

@@ -15,6 +15,7 @@ import { describeCluster } from '#core/cluster/status/describe-cluster.js'
 import { eventLoop } from '../gateway/event-loop.js'
 import { ClusterAdmin } from './cluster-admin.js'
 import type { ControlOptions } from './control-options.js'
+import { LoadBalancer } from './load-balancer.js'
 import { PlannerLoop } from './planner-loop.js'
 import { ReportExchange } from './report-exchange.js'
 
@@ -30,6 +31,7 @@ export class ClusterControl {
   /** Adds what the broker knows about clocks. */
   describeClocks = (document: ClusterDocument): ClusterDocument => document
   private readonly planner: PlannerLoop
+  private readonly balancer: LoadBalancer
   readonly events: ClusterEvents
   private isStopped = false
   private reviewedVersion = -1
@@ -43,7 +45,8 @@ export class ClusterControl {
   constructor(options: ControlOptions) {
     const { config, storageId, shardCount, peers } = options
     this.options = options
-    this.admin = new ClusterAdmin(options, () => this.state())
+    this.balancer = new LoadBalancer(options, () => this.state())
+    this.admin = new ClusterAdmin(options, () => this.state(), this.balancer)
     this.planner = new PlannerLoop(options)
     this.events = new ClusterEvents((line) => options.log.info(`cluster: ${line}`))
     peers.handle(storySubject, () => this.events.list())
@@ -196,6 +199,7 @@ export class ClusterControl {
     this.leaders.update(state)
     this.events.observe(state, eventLoop.timeMs())
     this.planner.step(state)
+    this.balancer.step(state)
     for (const listener of this.listeners) listener()
   }
 }

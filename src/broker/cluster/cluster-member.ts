@@ -32,7 +32,7 @@ import { StartupProbeServer } from './startup-probe-server.js'
 
 export interface MemberOptions
   extends Omit<MembershipOptions, 'metadata' | 'state'>,
-    Pick<ControlOptions, 'endOf' | 'checkCapacity'> {
+    Pick<ControlOptions, 'endOf' | 'checkCapacity' | 'maxPartitions'> {
   readonly tls: TlsMaterial | undefined
   readonly wantedShards: number
   /** Aborts the wait for other brokers. */
@@ -268,6 +268,8 @@ export class ClusterMember {
       propose: (command) => metadata.propose(command),
       replaceDisk: (brokerId) => this.membership.replaceDisk(brokerId),
       endOf: this.options.endOf,
+      shards: () => this.fleet?.channels ?? [],
+      maxPartitions: this.options.maxPartitions,
       checkCapacity: this.options.checkCapacity,
     })
     this.monitor = new CutOffMonitor({ config, log, peers, control: this.control, image: () => metadata.image, voters })

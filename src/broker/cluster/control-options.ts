@@ -6,6 +6,7 @@ import type { Peers } from '#core/cluster/reports/peers.js'
 import type { BrokerConfig } from '#core/base/config/broker-config.js'
 import type { MetadataCommand } from '#core/cluster/metadata/metadata-command.js'
 import type { MetadataImage, TopicImage } from '#core/cluster/metadata/metadata-image.js'
+import type { ShardMemory } from '#core/threads/mailbox/control.js'
 import type { Log } from '../process/log-sink.js'
 
 export interface ControlOptions {
@@ -24,6 +25,10 @@ export interface ControlOptions {
   replaceDisk(brokerId: number): Promise<void>
   /** The high watermark of this broker's copy. */
   endOf(partitionId: number): Promise<number>
+  /** Empty until the shards run. */
+  shards(): readonly Pick<ShardMemory, 'board' | 'metrics'>[]
+  /** How many partitions this broker can hold. */
+  maxPartitions(): number
   /** Throws TOO_MANY_PARTITIONS unless the brokers have capacity for that many copies of the topics. */
   checkCapacity(topics: readonly TopicImage[], replicationFactor: number): void
 }

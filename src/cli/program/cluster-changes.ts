@@ -53,14 +53,20 @@ function addMoves(cluster: Command, environment: CliEnvironment): void {
   const balance = cluster
     .command('rebalance')
     .description('spread copies and leaders evenly')
+    .option('--by-load', 'keep bytes and traffic even from now on, with slow moves')
     .option('--dry-run', 'only show what would move')
     .option(...noWait)
     .action(async (options, command) => {
-      const { previewRebalance, rebalance } = await changes()
       const invocation = invocationOf(command, environment)
+      if (options.byLoad) return (await import('../commands/cluster-balance.js')).balanceByLoad(invocation, options)
+      const { previewRebalance, rebalance } = await changes()
       await (options.dryRun ? previewRebalance(invocation) : rebalance(invocation, options))
     })
-  examples(balance, environment, [['cluster rebalance --dry-run'], ['cluster rebalance']])
+  examples(balance, environment, [
+    ['cluster rebalance --dry-run'],
+    ['cluster rebalance'],
+    ['cluster rebalance --by-load --dry-run'],
+  ])
   const replicate = cluster
     .command('replicate')
     .argument('[TOPIC...]')
