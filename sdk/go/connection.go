@@ -37,8 +37,9 @@ type connection struct {
 type attempt struct {
 	*visit
 	conn       *connection
-	progressed bool // set by progress: the next pause is the shortest again
-	last       bool // set by the call: it must not be repeated
+	scope      context.Context // ends when the broker has fallen silent
+	progressed bool            // set by progress: the next pause is the shortest again
+	last       bool            // set by the call: it must not be repeated
 }
 
 // progress notes that the broker serves the call. That ends an outage.
@@ -93,13 +94,13 @@ func (c *connection) retry(ctx context.Context, what string, call func(context.C
 func (a *attempt) run(ctx context.Context, token *string, call func(context.Context, *attempt) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	scope := a.calls.Load().ctx
-	defer context.AfterFunc(scope, func() { cancel(silenceError()) })()
+	a.scope = a.calls.Load().ctx
+	defer context.AfterFunc(a.scope, func() { cancel(silenceError()) })()
 	err := a.conn.verify(ctx, a.visit, token)
 	if err == nil {
 		err = call(a.conn.withHeaders(ctx, *token), a)
 	}
-	if scope.Err() != nil && errors.Is(err, context.Canceled) {
+	if a.scope.Err() != nil && errors.Is(err, context.Canceled) {
 		return silenceError()
 	}
 	return err

@@ -39,6 +39,7 @@ func (m *member) call(ctx context.Context, try *attempt) (err error) {
 	// The call outlives the program's context, to commit and leave.
 	c.ctx, c.cancel = context.WithCancelCause(context.WithoutCancel(ctx))
 	defer c.end()
+	defer context.AfterFunc(try.scope, func() { c.cancel(silenceError()) })()
 	silence := time.AfterFunc(joinTimeout, func() { c.cancel(networkError("the broker has stopped answering")) })
 	defer silence.Stop()
 	if c.stream, err = pb.NewRecordServiceClient(try.channel).Consume(c.ctx); err != nil {

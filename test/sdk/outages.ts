@@ -75,6 +75,7 @@ export async function killedBroker(sdk: Sdk): Promise<void> {
 export async function frozenBroker(sdk: Sdk): Promise<void> {
   for (const driver of await throughLostBroker(sdk, (broker) => broker.freeze())) {
     expect(driver.stderr).to.include('silent while another one answers')
+    expect(driver.stderr, 'a member waited for its heartbeats').not.to.match(/stopped answering|was silent for/)
   }
 }
 
