@@ -20,14 +20,13 @@ checkOptions(`npm run soak -- [options]: a mixed load for long, in which nothing
   --minutes N    how long (10)
   --seed N       of the run (by chance)
   --cluster      three brokers in network namespaces with every feature on, under a bad year's faults; it needs root
+  --short        with --cluster: three minutes. A machine that can't run it is no failure then
   --only FAULT   with --cluster: after the upgrade, only one of ${kinds.join(', ')}
   --plant FAULT  with --cluster: lost-record or leak, which the run must catch`)
 
 async function soakCluster(minutes: number, seed: number, command: string): Promise<void> {
   const plant = hasFlag('--plant') ? chosenOption('--plant', ['lost-record', 'leak'] as const)[0] : undefined
   const chosen = chosenOption('--only', kinds)
-  const reason = obstacleToSoak()
-  if (reason !== undefined) throw new Error(`this machine can't run it, because ${reason}`)
   console.log('  installing the clients and the old release')
   const programs = await installPrograms()
   mkdirSync('build/soak', { recursive: true })
@@ -40,10 +39,13 @@ async function soakCluster(minutes: number, seed: number, command: string): Prom
 }
 
 await endWith(async () => {
-  const minutes = numberOption('--minutes', 10)
+  const minutes = numberOption('--minutes', hasFlag('--short') ? 3 : 10)
   const seed = numberOption('--seed', seedOfRun())
-  const misplaced = ['--only', '--plant'].find(hasFlag)
+  const misplaced = ['--short', '--only', '--plant'].find(hasFlag)
   if (misplaced !== undefined && !hasFlag('--cluster')) throw new Error(`${misplaced} needs --cluster; add that`)
+  const reason = hasFlag('--cluster') ? obstacleToSoak() : undefined
+  if (reason !== undefined && !hasFlag('--short')) throw new Error(`soak: it can't run here, because ${reason}`)
+  if (reason !== undefined) return console.log(`left out: the soak of a cluster, because ${reason}`)
   const command = ['npm run soak --', ...process.argv.slice(2), ...(hasFlag('--seed') ? [] : ['--seed', seed])].join(
     ' ',
   )

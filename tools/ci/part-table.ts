@@ -65,6 +65,7 @@ const foreignPrograms = [
   'bench/flow/KeyedCount.java',
   'bench/single/KafkaDriver.java',
   'bench/single/nats-driver/',
+  'test/chaos/soak/Probe.java',
   'test/compat/kafka/',
   'test/flow/kafka-streams/',
   'test/kafka/Company.java',
@@ -447,6 +448,13 @@ export const parts: readonly Part[] = [
     when: 'ordinary',
     paths: [...product, ...helpers, 'test/hosts/', 'test/kafka/'],
     steps: { timed: ['npm run test:hosts -- --short'] },
+  },
+  {
+    name: 'uptime',
+    job: 'cluster',
+    when: 'ordinary',
+    paths: [...product, ...helpers, 'test/hosts/', 'test/kafka/', 'sdk/go/'],
+    steps: { timed: [`npm run soak -- --cluster --short --seed ${commitSeed}`] },
   },
   {
     name: 'streams',

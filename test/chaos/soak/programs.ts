@@ -2,6 +2,7 @@
  * Installs and builds what the soak of a cluster runs. Its network leads nowhere, so this comes first.
  * Runs on: the outer process. Touches: git (reads), caches, package registries through their own tools.
  */
+import { spawnSync } from 'node:child_process'
 import { existsSync, mkdtempSync, renameSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
@@ -22,13 +23,15 @@ export interface Programs {
 export const oldVersion = '0.18.0'
 const oldCommit = 'a8e11f64'
 
+const fails = (program: string, ...args: string[]): boolean => spawnSync(program, args).status !== 0
+
 /** Why this machine can't run the soak of a cluster, if it can't. */
 export function obstacleToSoak(): string | undefined {
   const missing = ['javac', 'mvn', 'python3', 'pip3', 'go', 'git', 'mkfs.ext4'].find((one) => !isInstalled(one))
   if (missing !== undefined) return `it needs ${missing}`
   if (!hasPostgres()) return 'it needs PostgreSQL; run tools/ci/install-postgres.sh'
-  if (!existsSync('/dev/loop-control')) return "it needs loop devices for the brokers' disks"
-  return obstacle()
+  if (fails('git', 'cat-file', '-e', oldCommit)) return `this clone lacks ${oldVersion}; run git fetch --unshallow`
+  return obstacle() ?? (fails('losetup', '--find') ? "it needs loop devices for the brokers' disks" : undefined)
 }
 
 async function buildOldRelease(): Promise<string> {
@@ -36,9 +39,7 @@ async function buildOldRelease(): Promise<string> {
   if (!existsSync(folder)) {
     const cwd = mkdtempSync(`${folder}-`)
     try {
-      await run(['git', 'archive', '-o', join(cwd, 'sources.tar'), oldCommit]).catch((error: unknown) => {
-        throw new Error(`this clone lacks release ${oldVersion}; run git fetch --unshallow`, { cause: error })
-      })
+      await run(['git', 'archive', '-o', join(cwd, 'sources.tar'), oldCommit])
       await run(['tar', '-xf', 'sources.tar'], { cwd })
       await run([process.execPath, 'tools/prepare.mjs', 'dist'], { cwd })
       renameSync(cwd, folder)
