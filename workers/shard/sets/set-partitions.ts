@@ -156,7 +156,7 @@ export class SetPartitions implements ReplicatedPartitions, PartitionSet {
     if (bounds[0]?.highWatermark !== beyondAll) return false
     const { shard } = this.context
     // A leader's starts move with its own entries.
-    if (this.leadership !== undefined || shard.failure !== undefined || !isBodyOf(reference, body)) return true
+    if (this.leadership !== undefined || shard.gate.failure !== undefined || !isBodyOf(reference, body)) return true
     const logStart = (partitionId: number, offset: number): void => {
       const partition = this.partitions.get(partitionId)
       partition?.applyLogStart(Math.min(offset, partition.highWatermark))
