@@ -55,7 +55,7 @@ describe('the audit topic', () => {
       .and.match(/AlterTopicConfig.*retention.bytes.*"done"/)
   })
 
-  it('comes back apart from the new entries, from the newest point, and without the options for other topics', async () => {
+  it('comes back apart from the new entries, from the newest point, and with its own settings', async () => {
     const { number } = await old.point()
     await old.admin.createTopic({ name: 'evidence' })
     await old.point()

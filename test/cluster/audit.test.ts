@@ -40,6 +40,14 @@ describe('the audit topic of a cluster', () => {
     await cluster.close()
   })
 
+  it('takes a new retention through any broker', async () => {
+    await until('the topic exists', () => entries().catch(() => undefined))
+    await clients[1]!.admin().alterTopicConfig(topic, { 'retention.ms': '31536000000' })
+    await until('another broker has it', async () =>
+      JSON.stringify((await clients[2]!.admin().describeTopic(topic)).configs).includes('31536000000'),
+    )
+  })
+
   it('has three copies, the changes of every broker, failed logins, and no secret', async () => {
     for (const [id, client] of clients.entries()) await client.admin().createTopic({ name: `t${id}`, partitions: 1 })
     const wrong = `sbt_${'w'.repeat(43)}`

@@ -41,9 +41,10 @@ export class Reserver {
     const head = await this.publish(reservations)
     if (head.region.hasPeer !== true || head.region.isUnpaired === true) return
     if (await this.isCopied(reservations, regionIdOf(head))) return
+    const names = listText(reservations.map(({ name }) => name))
     host.log(
       'warn',
-      `archive: the other region has not confirmed the new offsets of ${listText(reservations.map(({ name }) => name))}. ` +
+      `archive: the other region has not confirmed the new offsets of ${names}. ` +
         "If it is promoted before it has read this region's archive again, it may reuse them",
     )
   }

@@ -1,5 +1,6 @@
 /**
- * Checks the Secrets, the service account and the claim that spec.backup names, so that no broker stops for a pod that can't start.
+ * Checks the Secrets, the service account and the claim that spec.backup names, so that no broker stops for a pod that
+ * can't start.
  * Runs on: the operator. Touches: the API server (reads).
  */
 import { createHash } from 'node:crypto'
