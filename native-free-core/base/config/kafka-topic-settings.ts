@@ -4,7 +4,7 @@
  */
 export interface KafkaSetting {
   readonly type: 'boolean' | 'string' | 'int' | 'long' | 'double' | 'list'
-  /** Only settings that are not rows of the topic table have a default here. Of those, only compression.type has an effect. */
+  /** Only settings that the topic table lacks have a default here. Of those, only compression.type has an effect. */
   readonly defaultValue?: string
   readonly min?: number
   readonly max?: number

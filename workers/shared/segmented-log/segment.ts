@@ -173,8 +173,8 @@ export class Segment {
   }
 
   /**
-   * Adds the batch that is in the file at `sizeBytes` to the figures and the indexes. The batches on both sides of a gap
-   * always get an offset entry, because nothing else vouches for their offsets; see OffsetCheck.
+   * Adds the batch that is in the file at `sizeBytes` to the figures and the indexes. The batches on both sides of a
+   * gap always get an offset entry, because nothing else vouches for their offsets; see OffsetCheck.
    */
   note(batch: RecordBatchView, indexIntervalBytes: number): void {
     const { lastOffset, sizeBytes: batchBytes, maxTimestamp: timestamp } = batch
