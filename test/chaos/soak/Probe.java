@@ -54,7 +54,8 @@ public class Probe {
       consumer.subscribe(List.of(topic));
       while (true) {
         for (var record : consumer.poll(Duration.ofSeconds(1))) {
-          System.out.println("end " + topic + " " + record.partition() + " " + record.offset() + " 1 " + record.value());
+          String place = topic + " " + record.partition() + " " + record.offset();
+          System.out.println("end " + place + " 1 " + record.value());
         }
       }
     }

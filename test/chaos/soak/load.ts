@@ -164,6 +164,7 @@ export class Load {
     clearInterval(this.timer)
     await this.untilCaughtUp()
     await this.database.end()
-    await Promise.all(Array.from(this.processes.values(), (child) => child.kill('SIGTERM') && once(child, 'close')))
+    const stopping = [...this.processes.values()].filter((child) => child.kill('SIGTERM'))
+    await Promise.all(stopping.map((child) => once(child, 'close')))
   }
 }

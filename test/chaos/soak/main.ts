@@ -151,6 +151,7 @@ async function soak(): Promise<void> {
   if (problems.length > 0) throw new Error(problems.join('\n'))
 }
 
-await endWith(() => soak().finally(() => site.close()))
+await endWith(soak)
+await site.close()
 // The brokers and clients end with their network.
 process.exit()
