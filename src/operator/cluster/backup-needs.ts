@@ -33,8 +33,8 @@ export async function checkBackupNeeds(kubernetes: Kubernetes, { metadata, spec 
   if (backup.serviceAccountName !== undefined) {
     const account = await kubernetes.get('ServiceAccount', metadata.namespace, backup.serviceAccountName)
     if (account === undefined) return missing('serviceAccountName', 'there is no such service account')
-    const annotations = Object.entries(account.metadata.annotations ?? {})
-    hash.update(JSON.stringify(annotations.filter(([key]) => key.startsWith('eks.amazonaws.com/')).sort()))
+    const annotations = Object.entries(account.metadata.annotations ?? {}).map((entry) => entry.join('='))
+    hash.update(JSON.stringify(annotations.filter((one) => one.startsWith('eks.amazonaws.com/')).sort()))
   }
   for (const [field, keys] of entries) {
     if (backup[field] === undefined) continue

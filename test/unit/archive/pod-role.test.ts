@@ -4,7 +4,7 @@
  */
 import { once } from 'node:events'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { createServer, type Server } from 'node:http'
+import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { text } from 'node:stream/consumers'
@@ -38,7 +38,7 @@ describe("a pod's role", () => {
     ;[folder, asked, answer] = [mkdtempSync(`${tmpdir()}/streambus-role-`), [], undefined]
     writeFileSync(`${folder}/token`, 'first+token\n')
     fake = await FakeS3.start()
-    issuer = createServer(async (request, response) => {
+    const serve = async (request: IncomingMessage, response: ServerResponse) => {
       asked.push(request.headers.authorization ?? (await text(request)))
       const keys = {
         AccessKeyId: fake.environment.AWS_ACCESS_KEY_ID,
@@ -49,7 +49,8 @@ describe("a pod's role", () => {
       const xml = Object.entries(keys).map(([name, value]) => `<${name}>${value}</${name}>`)
       const body = request.method === 'POST' ? `<Credentials>${xml.join('\n')}</Credentials>` : JSON.stringify(keys)
       response.writeHead(answer?.[0] ?? 200, { location: `${url}/elsewhere` }).end(answer?.[1] ?? body)
-    })
+    }
+    issuer = createServer((request, response) => void serve(request, response))
     await once(issuer.listen(0, '127.0.0.1'), 'listening')
     url = `http://127.0.0.1:${(issuer.address() as AddressInfo).port}`
   })
