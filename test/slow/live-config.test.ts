@@ -255,6 +255,7 @@ describe('a key that needs no restart', function () {
     archiveBytesPerSecond: 'test/archive/restore.test.ts',
     archiveCacheBytes: 'test/archive/tiering.test.ts',
     replaceAfterMs: 'test/cluster/repair.test.ts',
+    maxAccessAgeMs: 'test/cluster/stale-access.test.ts',
     balanceByLoad: 'test/cluster/balancing.test.ts',
     balanceIntervalMs: 'test/cluster/balancing.test.ts',
     compactionCheckIntervalMs: 'test/scenario/compaction.test.ts',
