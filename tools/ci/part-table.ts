@@ -453,7 +453,7 @@ export const parts: readonly Part[] = [
     name: 'uptime',
     job: 'cluster',
     when: 'ordinary',
-    paths: [...product, ...helpers, 'test/hosts/', 'test/kafka/', 'sdk/go/'],
+    paths: [...product, ...helpers, 'test/hosts/', 'test/kafka/'],
     steps: { timed: [`npm run soak -- --cluster --short --seed ${commitSeed}`] },
   },
   {
@@ -548,6 +548,9 @@ export const parts: readonly Part[] = [
       'test/chaos/broker-process.ts',
       'test/chaos/in-folder.ts',
       'test/fuzz/raw-web-socket.ts',
+      'test/hosts/',
+      'test/kafka/examples.ts',
+      ...borrowed,
     ],
     steps: { timed: ['npm run soak -- --minutes 0.4'] },
   },

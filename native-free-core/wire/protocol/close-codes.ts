@@ -51,8 +51,8 @@ export const closeCodeRows: readonly CloseCodeRow[] = [
   },
   {
     code: 4503,
-    about: 'The broker is starting, shutting down, or full, or an operator closed the connection.',
-    errors: ['STARTING', 'SHUTTING_DOWN', 'TOO_MANY_CONNECTIONS', 'CONNECTION_CLOSED'],
+    about: 'The broker is starting, shutting down, full or cut off, or an operator closed the connection.',
+    errors: ['NO_MAJORITY', 'STARTING', 'SHUTTING_DOWN', 'TOO_MANY_CONNECTIONS', 'CONNECTION_CLOSED'],
     reconnect: true,
   },
 ]
