@@ -2,7 +2,7 @@
  * One history of cuts: rounds of one or two faults, each followed by a time of calm.
  * Runs on: the process that simulates.
  */
-import { voterCountFor } from '#core/cluster/quorum/voters.js'
+import { firstVoters } from '#core/cluster/quorum/voters.js'
 import { Random } from '../../../bench/support/random.js'
 import { CutBroker } from './cut-broker.js'
 import { CutClient } from './cut-client.js'
@@ -51,7 +51,7 @@ class CutHistory {
   constructor(seed: number) {
     this.random = new Random(seed)
     const ids = Array.from({ length: this.random.pick([3, 3, 3, 4, 5, 7]) }, (_, id) => id)
-    this.network = new CutNetwork(ids, voterCountFor(ids.length))
+    this.network = new CutNetwork(ids, firstVoters(ids.map(() => ({ rack: '' }))).length)
     this.brokers = ids.map((id) => this.newProcess(id))
     this.clients = ids.map((id) => new CutClient(this.network, id))
     this.judge = new CutJudge(this.network)
