@@ -3,7 +3,7 @@
  * Runs on: the test process with a broker in it. Touches: a temporary folder.
  */
 import { expect } from 'chai'
-import { recordsOnDisk } from '../support/keyed-history.js'
+import { consumeAll } from '../support/keyed-history.js'
 import { QueueFixture, untilCounts } from '../support/queue-fixture.js'
 import { until } from '../support/until.js'
 
@@ -24,7 +24,8 @@ describe('a new queue on a thinned topic', () => {
       await producer.send({ topic, value: '0', timestampMs, headers: { 'streambus-delay': '' } })
     }
     await admin.alterTopicConfig(topic, { 'segment.ms': 50, 'retention.ms': 100 })
-    await until('thinning', () => recordsOnDisk(`${fixture.broker.dataFolder}/topics/${topic}-0`)?.length === 1)
+    // The segments alone can't show it, because they also have one record while the others are in the journal.
+    await until('thinning', async () => (await consumeAll(fixture.client, { topic })).length === 1)
     await admin.alterTopicConfig(topic, { 'retention.ms': '1d' })
     await queue.add('now', { delay: 1 })
     return queue
