@@ -84,7 +84,9 @@ export class Growth {
     }
     if (name === `broker ${survivor}`) this.removed.look(files, performance.now())
     const segmentsRead = files.filter(isSegmentRead).length
-    const { residentBytes, threads } = facts
+    const { residentBytes } = facts
+    // The runtimes of Go and Java, and librdkafka, add threads as they see fit.
+    const threads = name.startsWith('broker') ? facts.threads : 0
     // Here the waits depend on the faults that fall into a quarter, so downtime.ts reports them.
     return { residentMiB: residentBytes / MiB, openFiles: files.length - segmentsRead, segmentsRead, threads, p99Ms: 0 }
   }
@@ -102,13 +104,24 @@ export class Growth {
     for (const name of [`broker ${survivor}`, ...this.load.processes.keys()]) {
       const samples = moments.flatMap(({ processes }) => processes[name] ?? [])
       try {
-        judgeFlat(samples, isTight)
+        judgeFlat(withoutDips(samples), isTight)
       } catch (error) {
         problems.push(`${name}: ${(error as Error).message}`)
       }
     }
     return [...problems, ...judgeDisk(moments)]
   }
+}
+
+/**
+ * Faults and moves take partitions and connections from a process for a while, so the first half counts with the most
+ * files and threads that it had.
+ */
+export function withoutDips(samples: readonly Sample[]): Sample[] {
+  const early = samples.slice(0, samples.length / 2)
+  const most = (name: keyof Sample): number => Math.max(...early.map((sample) => sample[name]))
+  const peak = { openFiles: most('openFiles'), threads: most('threads') }
+  return samples.map((sample, index) => (index < early.length ? { ...sample, ...peak } : sample))
 }
 
 /** Topics that keep all their records may grow by their load. All else must level off. */

@@ -6,9 +6,10 @@ import { readFileSync } from 'node:fs'
 import { expect } from 'chai'
 import { compareRestored, countFlow, countLane, type Held } from '../../chaos/soak/checker.js'
 import { costOf, lostPerYear, uptimeText } from '../../chaos/soak/downtime.js'
-import { judgeDisk } from '../../chaos/soak/growth.js'
+import { judgeDisk, withoutDips } from '../../chaos/soak/growth.js'
 import { keyCount, type Lane, lanes } from '../../chaos/soak/lanes.js'
 import { type Episode, Ledger } from '../../chaos/soak/ledger.js'
+import { judgeFlat } from '../../chaos/soak-judge.js'
 
 const fault: Episode = { kind: 'kill', text: 'kill', startMs: 0, endMs: 60_000 }
 
@@ -94,6 +95,14 @@ describe("the checker of the cluster's soak", () => {
     const costs = [1, 4].map((lostSeconds) => ({ lostSeconds, longestWaitMs: 0 }))
     expect(lostPerYear([{ perYear: 12, costs }])).to.equal(30)
     expect([315, 316].map(uptimeText)).to.deep.equal(['99.9990 %', '99.9989 %'])
+  })
+
+  it("finds leaked files, but takes no fault's dip for the level", () => {
+    const usual = { residentMiB: 400, segmentsRead: 0, threads: 20, p99Ms: 0 }
+    const judge = (filesAt: (at: number) => number) => () =>
+      judgeFlat(withoutDips(Array.from({ length: 60 }, (_, at) => ({ ...usual, openFiles: filesAt(at) }))), true)
+    expect(judge((at) => (at >= 15 && at < 30 ? 226 : 274))).not.to.throw()
+    expect(judge((at) => 274 + at)).to.throw('not flat: openFiles')
   })
 
   it('lets a folder grow only by its load', () => {
