@@ -176,6 +176,7 @@ export class Reader {
     const { client, options, leaving } = this
     while (!leaving.signal.aborted && !this.isOutdated.peek()) {
       await new Promise((resolve) => setTimeout(resolve, retryMs))
+      // The page already names the missing partitions, so a failure only means asking again.
       const found = await wholeTopics(client, options.topics, leaving.signal).catch(() => undefined)
       const keys = new Set(this.missing.peek().map(placeKey))
       if (found?.whole.some((span) => keys.has(placeKey(span)))) this.isOutdated.value = true

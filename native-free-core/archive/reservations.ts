@@ -8,7 +8,7 @@ import type { Catalog, CatalogTopic, PointHead, Reservation } from './catalog.js
 /** For a topic that no point ever got, or a standby that never returns. */
 const maxAgeMs = 30 * 86_400_000
 
-/** Whether the topic tells all that the reservation does. An earlier one of its name may end at the same offsets. */
+/** Whether the topic records all that the reservation does. An earlier one of its name may end at the same offsets. */
 export function covers(topic: CatalogTopic, { name, lineage, ends, losses }: Reservation): boolean {
   if (topic.name !== name || topic.state === 'restoring' || topic.losses < losses) return false
   const leads = ends.map((end, partition) => (topic.partitions[partition]?.end ?? -1) - end)

@@ -55,6 +55,7 @@ export class Reserver {
     const { clock } = host
     const untilMs = clock.steadyMs() + promotionPatienceMs
     for (; clock.steadyMs() < untilMs && host.isLeader(); await clock.sleep(retryMs)) {
+      // A failed attempt is repeated. If none succeeds, the warning below reports it.
       const publishing = this.publish(reservations).catch(() => undefined)
       if ((await within(clock, untilMs - clock.steadyMs(), publishing)) !== undefined) return
     }

@@ -58,6 +58,7 @@ export class AccessAgeMonitor {
 
   private async ask(askedMs: number): Promise<void> {
     this.isAsking = true
+    // A failure counts as no contact, which is what this monitor measures.
     const progress = await this.options.describeQuorum().catch(() => undefined)
     this.isAsking = false
     const own = progress?.members.find(({ brokerId }) => brokerId === this.options.config.brokerId)

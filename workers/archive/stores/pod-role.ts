@@ -57,6 +57,7 @@ export class PodRole {
   async get(nowMs = Date.now()): Promise<Credentials> {
     const { lease } = this
     if (lease === undefined || nowMs >= lease.expiresMs) return (await this.renew(nowMs)).credentials
+    // The keys are still valid. Once they have expired, the line above reports the issuer's error.
     if (nowMs >= this.renewAtMs) this.renew(nowMs).catch(() => undefined)
     return lease.credentials
   }
