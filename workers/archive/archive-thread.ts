@@ -193,7 +193,7 @@ export class ArchiveThread implements ArchiveHost {
       counters.requestMs += durationMs
       counters.bytes[method === 'put' ? 'up' : 'down'] += sizeBytes
     }
-    return openStore(url, setting, count, this.dataDevice)
+    return openStore(url, setting, count, this.dataDevice, (message) => this.log('warn', `archive: ${message}`))
   }
 
   publish(report: messages.ArchiveReport): void {

@@ -54,16 +54,18 @@ export class Reserver {
     const { host } = this
     const { clock } = host
     const untilMs = clock.steadyMs() + promotionPatienceMs
+    let cause = 'no answer'
     for (; clock.steadyMs() < untilMs && host.isLeader(); await clock.sleep(retryMs)) {
-      // A failed attempt is repeated. If none succeeds, the warning below reports it.
-      const publishing = this.publish(reservations).catch(() => undefined)
+      const publishing = this.publish(reservations).catch((error: unknown) => {
+        cause = StreamBusError.from(error).message
+      })
       if ((await within(clock, untilMs - clock.steadyMs(), publishing)) !== undefined) return
     }
     if (!host.isLeader()) throw overtaken()
     host.log(
       'warn',
-      `archive: ${this.archives.own.url} has not stored the promotion's offsets. If this cluster is lost before its ` +
-        'next whole point, a takeover may reuse them',
+      `archive: ${this.archives.own.url} has not stored the promotion's offsets (${cause}). ` +
+        'If this cluster is lost before its next whole point, a takeover may reuse them',
     )
   }
 

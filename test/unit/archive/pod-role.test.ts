@@ -72,7 +72,8 @@ describe("a pod's role", () => {
   })
 
   it('asks once, renews with the newest token before the keys expire, and outlasts an outage until then', async () => {
-    const role = new PodRole(agent(), 60_000)
+    const warnings: string[] = []
+    const role = new PodRole(agent(), 60_000, (message) => warnings.push(message))
     await Promise.all([role.get(expiresMs - hourMs), role.get(expiresMs - hourMs)])
     await role.get(expiresMs - hourMs / 2)
     expect(asked).to.have.length(1)
@@ -82,6 +83,8 @@ describe("a pod's role", () => {
     answer = [503, '']
     expect((await role.get(expiresMs - 1)).sessionToken).to.equal('session-2')
     expect(await role.get(expiresMs).catch(String)).to.include('status 503')
+    expect(warnings).to.have.length(1)
+    expect(warnings[0]).to.include(new Date(expiresMs).toISOString()).and.include('status 503')
   })
 
   it('says what is wrong, without the token, and follows no redirect', async () => {

@@ -5,6 +5,7 @@
 import { parseArchiveUrl } from '#core/archive/archive-url.js'
 import type { ObjectStore } from '#core/archive/object-store.js'
 import { FolderStore } from './folder-store.js'
+import type { Warn } from './pod-role.js'
 import { S3Store } from './s3-store.js'
 import { sizeOf } from './store-rules.js'
 
@@ -13,11 +14,17 @@ type Method = 'put' | 'get' | 'delete' | 'list'
 export type OnRequest = (method: Method, isOk: boolean, sizeBytes: number, durationMs: number) => void
 
 /** Throws INVALID_CONFIG. A `setting` other than archiveUrl marks a foreign archive; see FolderOptions. */
-export function openStore(url: string, setting: string, onRequest?: OnRequest, dataDevice?: number): ObjectStore {
+export function openStore(
+  url: string,
+  setting: string,
+  onRequest?: OnRequest,
+  dataDevice?: number,
+  warn?: Warn,
+): ObjectStore {
   const location = parseArchiveUrl(url, setting)
   const store =
     location.kind === 's3'
-      ? new S3Store(location, { setting, environment: process.env })
+      ? new S3Store(location, { setting, environment: process.env, warn })
       : new FolderStore(location.path, { setting, dataDevice, isForeign: setting !== 'archiveUrl' })
   return onRequest === undefined ? store : observed(store, onRequest)
 }

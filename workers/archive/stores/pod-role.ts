@@ -11,6 +11,7 @@ interface Lease {
   readonly expiresMs: number
 }
 
+export type Warn = (message: string) => void
 type Fields = Readonly<Record<string, unknown>>
 
 const renewalMs = 5 * 60_000
@@ -44,21 +45,27 @@ export function roleEndpointOf(environment: Environment): { readonly url: URL; r
 export class PodRole {
   private readonly environment: Environment
   private readonly deadlineMs: number
+  private readonly warn: Warn | undefined
   private lease: Lease | undefined
   private renewAtMs = 0
   private renewal: Promise<Lease> | undefined
 
-  constructor(environment: Environment, deadlineMs: number) {
+  constructor(environment: Environment, deadlineMs: number, warn?: Warn) {
     this.environment = environment
     this.deadlineMs = deadlineMs
+    this.warn = warn
   }
 
   /** Renews the keys in the background before they expire, so a short outage of the issuer delays no request. */
   async get(nowMs = Date.now()): Promise<Credentials> {
     const { lease } = this
     if (lease === undefined || nowMs >= lease.expiresMs) return (await this.renew(nowMs)).credentials
-    // The keys are still valid. Once they have expired, the line above reports the issuer's error.
-    if (nowMs >= this.renewAtMs) this.renew(nowMs).catch(() => undefined)
+    if (nowMs >= this.renewAtMs) {
+      const expiry = new Date(lease.expiresMs).toISOString()
+      this.renew(nowMs).catch(({ message }: Error) =>
+        this.warn?.(`the keys of the pod's role expire at ${expiry}, and their renewal failed: ${message}`),
+      )
+    }
     return lease.credentials
   }
 

@@ -10,6 +10,7 @@ import { type BucketLocation, bucketUrlOf, hostOf } from '#core/archive/archive-
 import { visibleInLine } from '#core/base/text/safe-text.js'
 import { type Deadlines, exchange, type HttpResponse } from './http-exchange.js'
 import { addressOf, type BucketAddress } from './s3-address.js'
+import type { Warn } from './pod-role.js'
 import { CredentialSource, type Credentials, type Environment, type LoadChain } from './s3-credentials.js'
 import { refusalFailure, S3Failure } from './s3-failure.js'
 import { type ErrorDocument, errorDocumentOf } from './s3-xml.js'
@@ -29,6 +30,8 @@ export interface S3Options {
   /** The name under which the user gave the URL, for messages. */
   readonly setting: string
   readonly environment: Environment
+  /** Gets the problems that fail no request yet. */
+  readonly warn?: Warn | undefined
   /** Tests replace these three. */
   readonly limits?: Partial<S3Limits>
   readonly loadChain?: LoadChain
@@ -84,12 +87,12 @@ export class S3Client {
   /** The store's clock minus ours, as far as signing needs it. */
   private skewMs = 0
 
-  constructor(location: BucketLocation, { setting, environment, limits, loadChain, lookup }: S3Options) {
+  constructor(location: BucketLocation, { setting, environment, warn, limits, loadChain, lookup }: S3Options) {
     this.url = bucketUrlOf(location)
     this.setting = setting
     this.address = addressOf(location, environment)
     this.limits = { ...defaultLimits, ...limits }
-    this.credentials = new CredentialSource(environment, this.limits.credentialsMs, loadChain)
+    this.credentials = new CredentialSource(environment, this.limits.credentialsMs, loadChain, warn)
     const Agent = this.address.protocol === 'https' ? HttpsAgent : HttpAgent
     this.agent = new Agent({ keepAlive: true, timeout: idleMs, ...(lookup && { lookup }) })
   }

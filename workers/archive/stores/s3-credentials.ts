@@ -4,7 +4,7 @@
  * Runs on: the archive worker. Touches: the environment. The chain reads AWS's files and asks AWS's services for roles.
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
-import { PodRole, roleEndpointOf } from './pod-role.js'
+import { PodRole, roleEndpointOf, type Warn } from './pod-role.js'
 import { S3Failure } from './s3-failure.js'
 
 export interface Credentials {
@@ -33,13 +33,15 @@ export class CredentialSource {
   private readonly environment: Environment
   private readonly deadlineMs: number
   private readonly loadChain: LoadChain
+  private readonly warn: Warn | undefined
   private chain: Promise<Chain> | undefined
   private role: PodRole | undefined
 
-  constructor(environment: Environment, deadlineMs: number, loadChain: LoadChain = importChain) {
+  constructor(environment: Environment, deadlineMs: number, loadChain: LoadChain = importChain, warn?: Warn) {
     this.environment = environment
     this.deadlineMs = deadlineMs
     this.loadChain = loadChain
+    this.warn = warn
   }
 
   async get(): Promise<Credentials> {
@@ -77,7 +79,7 @@ export class CredentialSource {
           "is installed; the single executable can't load it. Then restart the broker.",
       )
     })
-    if (chain === undefined) return (this.role ??= new PodRole(this.environment, this.deadlineMs)).get()
+    if (chain === undefined) return (this.role ??= new PodRole(this.environment, this.deadlineMs, this.warn)).get()
     let timer: NodeJS.Timeout | undefined
     const deadline = new Promise<never>((_, reject) => {
       timer = setTimeout(() => reject(new Error(`no response in ${this.deadlineMs / 1000} s`)), this.deadlineMs)
