@@ -1,6 +1,6 @@
 /**
  * `npm run bench -- fairness`: a quiet client's latency beside each flood of another principal, and the shares of two
- * busy principals.
+ * busy principals. The same flood on a separate broker shows what sharing the cores alone costs.
  * Runs on: main. Touches: broker processes, flooder processes, loopback.
  */
 import { defineBenchmark, definePart, type Figures, type Part, type Row } from '../runner/benchmark.js'
@@ -10,10 +10,12 @@ import { floods } from './floods.js'
 import { type ByProbe, measureProbes, probeNames, usualOf } from './quiet-client.js'
 import { during, rampUpMs, rateOf } from './run-flood.js'
 import { electionsOf, type Layout, type Stage, startStage } from './stage.js'
-import { sharedFloods, summaryOf } from './summary.js'
+import { apart, sharedFloods, summaryOf } from './summary.js'
 import { guideQuota } from './teams.js'
 
-const subjects = ['streambus']
+/** Without `separate` if the subject `apart` isn't measured. */
+type Stages = Stage & { readonly separate: Stage | undefined }
+
 /** Three brokers that still compile their code are slow, which would raise the bound of every row. */
 const clusterWarmUpSeconds = 45
 
@@ -23,17 +25,15 @@ export const benchmark = defineBenchmark({
     seconds: { default: 4, about: 'of each run' },
     cluster: { default: false, about: 'three brokers, without the rows that need TLS' },
     teams: { default: false, about: 'sign in by OIDC, with the ACLs and quotas of the guide' },
-    apart: { default: false, about: 'flood other brokers on this machine, to see what sharing the cores alone costs' },
     checkout: { default: '', about: 'measure the brokers of another built checkout' },
   },
-  plan({ seconds, cluster, teams, apart, checkout }) {
-    const partOf = (layout: Layout, more: Row<Stage>[]): Part<Stage> => {
+  plan({ seconds, cluster, teams, checkout }) {
+    const partOf = (layout: Layout, more: Row<Stages>[]): Part<Stages> => {
       const ids = Object.keys(floods).filter((id) => (floods[id]!.needsTls === true) === (layout === 'tls'))
-      let flooded: Stage
       let usual: ByProbe<number>
       return definePart({
         rows: [...ids.map((id) => floodRow(id, seconds, () => usual)), ...more],
-        async start(places) {
+        async start(places, subjects) {
           const start = (): Promise<Stage> =>
             startStage(
               { ...places, root: checkout || places.root },
@@ -41,24 +41,24 @@ export const benchmark = defineBenchmark({
               teams ? { quota: guideQuota, moreAcls: 0 } : undefined,
             )
           const stage = await start()
-          flooded = apart ? await start() : stage
+          const separate = subjects.includes(apart) ? await start() : undefined
           if (cluster) await measureProbes(stage.probes, clusterWarmUpSeconds)
           usual = await usualOf(stage.probes, seconds)
-          return { ...stage, admin: flooded.admin, noisy: flooded.noisy }
+          return { ...stage, separate }
         },
-        stop: (stage) => Promise.all([...new Set([stage.cluster, flooded.cluster])].map(async (one) => one?.close())),
+        stop: (stage) => Promise.all([stage, stage.separate].map(async (one) => one?.cluster?.close())),
       })
     }
-    const shares = teams || apart ? [] : sharedFloods.map((id) => shareRow(id, seconds))
+    const shares = teams ? [] : sharedFloods.map((id) => shareRow(id, seconds))
     return {
-      subjects: { streambus: 'StreamBus' },
+      subjects: { streambus: 'StreamBus', [apart]: 'the flood on a separate broker' },
       parts: cluster ? [partOf('cluster', shares)] : [partOf('plain', shares), partOf('tls', [])],
       summary: summaryOf,
     }
   },
 })
 
-function floodRow(id: string, seconds: number, usual: () => ByProbe<number>): Row<Stage> {
+function floodRow(id: string, seconds: number, usual: () => ByProbe<number>): Row<Stages> {
   const { title, connections, depth } = floods[id]!
   const measure = async (stage: Stage, count: () => Promise<FloodCounts>): Promise<Figures> => {
     const elections = await electionsOf(stage)
@@ -71,14 +71,16 @@ function floodRow(id: string, seconds: number, usual: () => ByProbe<number>): Ro
       ...probeNames.map((name) => beside[name] / Math.max(3 * usual()[name], usual()[name] + 25)),
     )
     const usualMs = Math.max(...Object.values(usual()))
-    return { ofBound, ...beside, usualMs, done, refused, elections: (await electionsOf(stage)) - elections }
+    const slowestMs = Math.max(...Object.values(beside))
+    return { slowestMs, ofBound, ...beside, usualMs, done, refused, elections: (await electionsOf(stage)) - elections }
   }
   return {
     id,
     title,
-    subjects,
+    subjects: ['streambus', apart],
     figures: {
-      ofBound: { title: 'the worst P99 over its bound: 3 times the usual one, or 25 ms more' },
+      slowestMs: { title: 'the slowest P99, ms' },
+      ofBound: { title: 'the worst P99 over 3 times the usual one, or over 25 ms more', isDetail: true },
       ...Object.fromEntries(probeNames.map((name) => [name, { title: `P99 of ${name}, ms`, isDetail: true }])),
       usualMs: { title: 'the worst usual P99, ms', isDetail: true },
       done: { title: 'requests of the flood that succeeded', isDetail: true },
@@ -86,11 +88,13 @@ function floodRow(id: string, seconds: number, usual: () => ByProbe<number>): Ro
       elections: { title: 'elections', isDetail: true },
     },
     aims: [
-      { figure: 'ofBound', atMost: 1 },
+      ...probeNames.map((figure) => ({ figure, atMost: 3, over: { subject: apart } })),
       { figure: 'elections', atMost: 0, pool: 'largest' },
     ],
-    measure: (stage) =>
-      during(stage.admin, { id, team: stage.noisy, connections, depth }, (count) => measure(stage, count)),
+    measure(stage, { subject }) {
+      const { admin, noisy } = subject === apart ? stage.separate! : stage
+      return during(admin, { id, team: noisy, connections, depth }, (count) => measure(stage, count))
+    },
   }
 }
 
@@ -98,7 +102,7 @@ function shareRow(id: string, seconds: number): Row<Stage> {
   return {
     id: `share-${id}`,
     title: `1 connection against 100: ${floods[id]!.title}`,
-    subjects,
+    subjects: ['streambus'],
     figures: {
       ratio: { title: 'the larger share over the smaller' },
       one: { title: 'requests/s with 1 connection', isDetail: true },
