@@ -74,6 +74,12 @@ describe('a broker that has been cut off for maxAccessAgeMs', () => {
       'closed',
     )
     expect([await metric(), (await admin.send('GET /v1/topics/own')).status]).to.eql(['1', 200])
+    const second = Object.assign(new GrpcClient(grpcAddress), { headers: grpc.headers })
+    opened.push(second)
+    expect(await failureOf(second.open('Subscribe', { topic: 'own' }).finish())).to.include({ name: 'NO_MAJORITY' })
+    expect(await (await admin.send('GET /metrics')).text()).not.to.match(
+      /^streambus_authentication_failures_total.* [1-9]/m,
+    )
     // It gets past the login, and lacks only the right.
     expect((await http(token, id).send('GET /metrics')).status).to.equal(403)
     expect(cluster.logs(id).join()).to.include('no contact with the metadata for 5s')

@@ -88,8 +88,8 @@ export const brokerConfigTable = {
   replaceAfterMs: integerRow(600_000, 1000, 365 * dayMs, 'ms',
     'When a broker has been down for this long, other brokers take over its copies.', whileRunning),
   maxAccessAgeMs: integerRow(0, 0, 365 * dayMs, 'ms',
-    'After this long without contact with the cluster\'s metadata, the broker refuses all clients but the admins of '
-    + 'its tokens file, because it may have missed a revocation. 0 never does, and less than 5 s counts as 5 s.',
+    'Within this time of losing contact with the cluster\'s metadata, the broker refuses all clients but the admins of '
+    + 'its tokens file, because it may miss revocations. 0 never does. Less than 8 s can take up to 8 s.',
     whileRunning),
   balanceByLoad: booleanRow(false,
     'Move partitions to even out the bytes on disk and the leaders\' traffic. Set it for the whole cluster; see '

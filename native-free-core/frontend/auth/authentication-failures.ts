@@ -40,6 +40,8 @@ export class AuthenticationFailures {
 
   /** Counts a failure, and returns how many milliseconds to delay the response. */
   add(address: string, reason: FailureReason, nowMs: number, error?: unknown): number {
+    // The credential was no guess: the broker can't vouch for it, and the client should try another one soon.
+    if (StreamBusError.is(error) && error.name === 'NO_MAJORITY') return 0
     this.metrics.authenticationFailed(reason)
     const network = networkOf(address)
     const count = this.repeats.add(network, nowMs)

@@ -206,7 +206,7 @@ export class Authenticator {
   }
 
   private trusted(principal: Principal): Principal {
-    if (this.distrusts(principal)) throw refusalOfUser(principal.name, staleAccessError())
+    if (this.distrusts(principal)) throw staleAccessError()
     return principal
   }
 

@@ -23,10 +23,12 @@ export interface AccessAgeOptions {
 
 /** A shorter limit would be reached between two questions, or in an election. */
 const minAgeMs = 5000
+/** The usual gap between two reviews, with room for a late timer. */
+const reviewMs = 1200
 /** A longer gap between two reviews means that this process was paused. */
 const pauseMs = 2500
-/** In election timeouts: a leader that wakes from a pause takes up to two to notice that it has no majority. */
-const wakingTimeouts = 3
+/** In election timeouts: a leader that is cut off, or wakes from a pause, takes up to two to notice. */
+const noticingTimeouts = 3
 
 export class AccessAgeMonitor {
   private readonly options: AccessAgeOptions
@@ -48,7 +50,7 @@ export class AccessAgeMonitor {
   /** Call it at least once a second. */
   review(nowMs: number): void {
     const { config, isCaughtUp } = this.options
-    if (nowMs - this.reviewedMs > pauseMs) this.awakeMs = nowMs + wakingTimeouts * config.electionTimeoutMs
+    if (nowMs - this.reviewedMs > pauseMs) this.awakeMs = nowMs + noticingTimeouts * config.electionTimeoutMs
     this.reviewedMs = nowMs
     // While the setting is off, a rough time is enough to keep the clients when it is turned on.
     if (isCaughtUp() && config.maxAccessAgeMs === 0) this.contactMs = nowMs
@@ -73,7 +75,9 @@ export class AccessAgeMonitor {
 
   private publish(): void {
     const { config, leaders, log } = this.options
-    const limitMs = Math.max(minAgeMs, config.maxAccessAgeMs)
+    // The setting is a deadline, so the time that it takes to notice comes off it.
+    const marginMs = reviewMs + noticingTimeouts * config.electionTimeoutMs
+    const limitMs = Math.max(minAgeMs, config.maxAccessAgeMs - marginMs)
     const isStale = config.maxAccessAgeMs > 0 && this.reviewedMs - this.contactMs > limitMs
     if (isStale !== leaders.isAccessStale) leaders.setAccessStale(isStale)
     // Every start is without contact for a moment, which needs no warning.
@@ -82,7 +86,7 @@ export class AccessAgeMonitor {
     this.hasWarned = shouldWarn
     if (!shouldWarn) return log.info('cluster: this broker trusts its users and ACLs again')
     log.warn(
-      `cluster: no contact with the metadata for ${formatQuantity(limitMs, 'ms')} (maxAccessAgeMs), ` +
+      `cluster: no contact with the metadata for ${formatQuantity(limitMs, 'ms')} (see maxAccessAgeMs), ` +
         'so this broker refuses all clients but the admins of its tokens file',
     )
   }

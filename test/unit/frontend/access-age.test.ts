@@ -33,7 +33,15 @@ describe('the age of users and ACLs', () => {
     quorum.hasLeader = false
     expect([await isStaleAfter(0), await isStaleAfter(100)]).to.eql([false, false])
     config.maxAccessAgeMs = 10_000
-    expect([await isStaleAfter(10), await isStaleAfter(1)]).to.eql([false, true])
+    expect([await isStaleAfter(7), await isStaleAfter(1)]).to.eql([false, true])
+  })
+
+  it('reaches the limit in time, although a leader that is cut off answers for two more election timeouts', async () => {
+    const { quorum, isStaleAfter } = brokerWith(10_000)
+    await isStaleAfter(5)
+    await isStaleAfter(0.8, 800)
+    quorum.hasLeader = false
+    expect(await isStaleAfter(9)).to.equal(true)
   })
 
   it('is too high from the start until the first contact', async () => {
@@ -45,7 +53,7 @@ describe('the age of users and ACLs', () => {
     const { quorum, isStaleAfter } = brokerWith(10_000)
     await isStaleAfter(1)
     quorum.commitIndex++
-    expect([await isStaleAfter(10), await isStaleAfter(1)]).to.eql([false, true])
+    expect([await isStaleAfter(7), await isStaleAfter(1)]).to.eql([false, true])
     quorum.lastIndex++
     expect(await isStaleAfter(1)).to.equal(false)
   })

@@ -5,6 +5,7 @@
 import { request } from 'node:http'
 import { connect } from 'node:net'
 import { expect } from 'chai'
+import { staleAccessError } from '#core/frontend/auth/authenticator.js'
 import * as codecs from '#core/wire/protocol/codecs.generated.js'
 import { FrameWriter } from '#core/wire/protocol/frame.js'
 import { AuthenticationFailures } from '#core/frontend/auth/authentication-failures.js'
@@ -488,6 +489,13 @@ describe('AuthenticationFailures', () => {
     expect(failures.add('10.0.0.2', 'token', 0)).to.equal(100)
     expect(failures.add('10.0.0.1', 'token', 599_000)).to.equal(5000)
     expect(failures.add('10.0.0.1', 'token', 599_000 + 600_001)).to.equal(100)
+  })
+
+  it("neither delays nor counts a login that a broker refuses because it can't know of revocations", () => {
+    const { failures, lines, reasons } = make()
+    expect([1, 2, 3].map(() => failures.add('10.0.0.1', 'token', 0, staleAccessError()))).to.deep.equal([0, 0, 0])
+    expect([lines, reasons]).to.deep.equal([[], []])
+    expect(failures.add('10.0.0.1', 'token', 0)).to.equal(100)
   })
 
   it('takes an IPv6 network for one peer', () => {
