@@ -7,6 +7,7 @@ import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { advertisedAddresses } from '#core/frontend/workers/advertised.js'
 import { checkClusterConfig } from './cluster/cluster-config.js'
 import { checkFrontEnd } from './gateway/front-end-rule.js'
+import { codecs, missingCodecsWarning } from './gateway/unpackers.js'
 import { grpcAddressOf } from './config/advertised-names.js'
 import { ConfigError } from './config/config-problems.js'
 import { checkListener } from './config/listener-rule.js'
@@ -38,6 +39,7 @@ const rules: readonly (readonly [check: string, rule: (config: BrokerConfig) => 
   ['configuration', checkPortsDiffer],
   ['configuration', (config) => void archiveKeyOf(config)],
   ['front end', checkFrontEnd],
+  ['configuration', (config) => (config.applyCompressionType ? missingCodecsWarning(codecs) : undefined)],
 ]
 
 /** Warnings go to `log`. */

@@ -11,7 +11,7 @@ import { quoted } from './command-line.js'
 import type { Invocation } from './environment.js'
 import { notice } from './output.js'
 import { renewingTarget } from './renewing-target.js'
-import { isReservedTopicName, missingTopic } from '#core/cluster/metadata/internal-topics.js'
+import { isAuditCopyName, isReservedTopicName, missingTopic } from '#core/cluster/metadata/internal-topics.js'
 
 /**
  * Connects, runs `body`, and closes. Reports a lost connection on stderr. `whenRefused` is called if the broker refuses
@@ -102,6 +102,10 @@ function noTopic(invocation: Invocation, name: string, names: readonly string[])
   checkTopicName(name)
   if (isReservedTopicName(name)) return missingTopic(name, `there is no topic "${name}"`)
   const nearest = nearestOf(name, names)
+  if (isAuditCopyName(name)) {
+    const remedy = nearest === undefined ? 'Only a restore creates such a topic.' : `Did you mean "${nearest}"?`
+    return new StreamBusError('UNKNOWN_TOPIC_OR_PARTITION', `there is no topic "${name}"`, { remedy })
+  }
   const create = `${invocation.typed} topic create ${quoted(name)}`
   return new StreamBusError('UNKNOWN_TOPIC_OR_PARTITION', `there is no topic "${name}"`, {
     remedy: nearest === undefined ? `Create it: ${create}` : `Did you mean "${nearest}"? Or create it: ${create}`,

@@ -6,6 +6,7 @@ import { randomBytes } from 'node:crypto'
 import { gzipSync } from 'node:zlib'
 import { expect } from 'chai'
 import { codecNames, correctMaxTimestamp, forEachBatch } from '#core/storage/log/record-batch.js'
+import { codecs, missingCodecsWarning } from '#src/broker/gateway/unpackers.js'
 import { type Client, connect } from '#src/client/index.js'
 import { codeOf } from '../support/gateway-fixture.js'
 import { HttpClient } from '../support/http-client.js'
@@ -58,6 +59,17 @@ describe("a topic's compression.type", () => {
 
   describe('by default', () => {
     startWith(false)
+
+    it('is shown with the other settings, where it is set', async () => {
+      const { configs } = await client.admin().describeTopic(await topicWith('zstd'))
+      expect(configs).to.include({ 'compression.type': 'zstd' })
+    })
+
+    it('makes a broker name the packages that it lacks', () => {
+      expect(missingCodecsWarning(codecs)).to.equal(undefined)
+      const packerOf = (codec: number) => (codecNames[codec] === 'lz4' ? undefined : codecs.packerOf!(codec))
+      expect(missingCodecsWarning({ packerOf })).to.include('lacks lz4.').and.include('`npm install lz4-napi@')
+    })
 
     it('changes no batch, so every reader gets what the producer sent', async () => {
       const topic = await topicWith('zstd')

@@ -56,7 +56,9 @@ export class Rights {
 
   /** Returns the topic's settings, or none if the caller may not see them. */
   visibleConfigs(requester: Requester, { name, configs }: TopicImage): Readonly<Record<string, string>> {
-    return this.allows(requester, topicConfigsRow, name) ? effectiveTopicConfig(configs) : {}
+    if (!this.allows(requester, topicConfigsRow, name)) return {}
+    const codec = configs['compression.type']
+    return { ...effectiveTopicConfig(configs), ...(codec !== undefined && { 'compression.type': codec }) }
   }
 
   /** Throws TOPIC_, GROUP_, TRANSACTIONAL_ID_ or CLUSTER_AUTHORIZATION_FAILED. */

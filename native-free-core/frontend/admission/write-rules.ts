@@ -69,9 +69,13 @@ export const writeRules: readonly WriteRule[] = [
       (topic.isInternal === true || isAuditCopyName(topic.name)) &&
       !(kind === 'deleteRecords' && coordinatorTopics.includes(topic.name)),
     error: ({ topic }) =>
-      new StreamBusError('TOPIC_AUTHORIZATION_FAILED', `only the broker writes to its topic ${topic.name}`, {
-        remedy: 'Produce to a topic of your own.',
-      }),
+      new StreamBusError(
+        'TOPIC_AUTHORIZATION_FAILED',
+        `only the broker writes to its topic ${topic.name}, whatever the ACLs say`,
+        {
+          remedy: 'Produce to a topic of your own.',
+        },
+      ),
     kafkaErrors: { addToTransaction: 'TOPIC_AUTHORIZATION_FAILED' },
     example: { name: '__transaction_state' },
   },
