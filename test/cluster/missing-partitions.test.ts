@@ -14,6 +14,7 @@ describe('descriptions while a partition is out of reach', () => {
   let cluster: TestCluster
   let client: Client
   let lost = 0
+  let leaderless: number[] = []
   const partial = { partial: true }
   const places = () => [{ topic: 'single', partition: lost }]
   /** Each partition has two records. */
@@ -33,6 +34,10 @@ describe('descriptions while a partition is out of reach', () => {
         .resetOffsets('shop', 'earliest', { topic: 'single' })
         .catch(() => undefined),
     )
+    await client.admin().createTopic({ name: 'pair', partitions: 3, replicationFactor: 2 })
+    await client.admin().resetOffsets('pairs', 'earliest', { topic: 'pair' })
+    const { partitions } = (await client.admin().listTopics({ names: ['pair'] }))[0]!
+    leaderless = partitions.filter(({ replicas }) => replicas.includes(2)).map(({ partition }) => partition)
     lost = (await client.admin().describeTopic('single')).partitions.findIndex(({ leader }) => leader === 2)
     await cluster.abandon(2)
     await until('the coordinator answers without the partition', async () => {
@@ -70,6 +75,20 @@ describe('descriptions while a partition is out of reach', () => {
     const { value } = await client.admin().watchLag('shop', partial).next()
     expect(value).to.include({ lagRecords: -1, text: `lag unknown: single partition ${lost} can't be reached` })
     expect(await nameOf(client.admin().describeTopic('none', partial))).to.equal('UNKNOWN_TOPIC_OR_PARTITION')
+  })
+
+  it("don't pass off a copy's figures as those of a partition without a leader", async () => {
+    expect(leaderless.length).to.be.above(0)
+    const missing = async () => (await client.admin().describeTopic('pair', partial)).missingPartitions
+    await until('the leaders have stepped down', async () => (await missing()).join() === leaderless.join())
+    const group = await until('the coordinator answers', () =>
+      client
+        .admin()
+        .describeGroup('pairs', partial)
+        .catch(() => undefined),
+    )
+    expect([group.lagRecords, group.missingPartitions.map(({ partition }) => partition)]).to.eql([-1, leaderless])
+    expect(await nameOf(client.admin().describeGroup('pairs'))).to.equal('NOT_LEADER_OR_FOLLOWER')
   })
 
   it('name the partition over HTTP, JSON and gRPC', async () => {

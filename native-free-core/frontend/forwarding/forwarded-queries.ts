@@ -18,6 +18,8 @@ const latest = -1
 
 export function requirementOf({ first: type, bytes }: Message): ReplicaRequirement {
   if (type === RequestType.deleteRecords || type === RequestType.marker) return 'leader'
+  // A copy that is behind would report too small a lag.
+  if (type === RequestType.unread) return 'leader'
   if (type !== RequestType.listOffsets) return 'newest'
   const timestamp = viewOf(bytes).getFloat64(ListOffsetsRequest.timestampAt, true)
   return timestamp === latest || timestamp === latestStable ? 'leader' : 'newest'

@@ -40,7 +40,7 @@ export interface Forwarder extends ProduceTarget, KeyTarget {
   leads(partitionId: number): boolean
   /** Returns why the partition's leader can't be reached right now. */
   obstacleOf(partitionId: number): string | undefined
-  /** Whether some copy of the partition can be reached right now, even without a leader. */
+  /** Whether the partition's leader can be reached right now. Any other copy may lack acknowledged records. */
   reaches(partitionId: number): boolean
   stop(): void
 }

@@ -145,7 +145,7 @@ export class Forwarding implements Forwarder {
   }
 
   reaches(partitionId: number): boolean {
-    return this.routes.brokerFor(partitionId, 'newest') !== nobody
+    return this.routes.brokerFor(partitionId, 'leader') !== nobody
   }
 
   obstacleOf(partitionId: number): string | undefined {
