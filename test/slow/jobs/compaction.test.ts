@@ -274,6 +274,21 @@ describe('compaction', () => {
       expect(topic.read()).to.deep.equal(topic.history.latest)
     })
 
+    it('tries again at the next check once the disk has room', () => {
+      const topic = new CompactingTopic(1)
+      writeLarge(topic, 130, (index) => `own-${index % 5 === 0 ? 0 : index}`)
+      topic.age(2)
+      fillDisk(topic, 5000)
+      topic.compact()
+      expect(topic.warnings.join()).to.include('needs more free space')
+      expect(topic.read()).not.to.deep.equal(topic.history.latest)
+      topic.disk.freeBytes = () => 2 ** 40
+      topic.age(1)
+      topic.turns(2000)
+      topic.compact()
+      expect(topic.read()).to.deep.equal(topic.history.latest)
+    })
+
     it("leaves the journal's room and a quarter of the reserve alone", () => {
       const topic = filled()
       fillDisk(topic, -1)

@@ -13,7 +13,14 @@ export interface CompactorPort {
   say(message: ToCompaction | { kind: 'log'; level: 'debug' | 'warn'; message: string }): void
 }
 
-/** After a failed pass, its partition sits out this many checks. */
+interface Pause {
+  readonly untilCheck: number
+  readonly wasRescue: boolean
+  /** The disk's free space when the pass failed. */
+  readonly freeBytes: number
+}
+
+/** After a failed pass, its partition sits out this many checks, unless the disk's room changes. */
 const pausedChecks = 20
 /** The limit per check. Each change creates a file, and no request is answered meanwhile. */
 const maxChanges = 32
@@ -27,7 +34,7 @@ export class Compactor {
    * others.
    */
   private queue: Partition[] = []
-  private readonly pauses = new WeakMap<Partition, { readonly untilCheck: number; readonly wasRescue: boolean }>()
+  private readonly pauses = new WeakMap<Partition, Pause>()
   private checkCount = 0
   private checkedMs = Number.NEGATIVE_INFINITY
   private nextMaintenanceIndex = 0
@@ -93,11 +100,12 @@ export class Compactor {
     return this.shard.gate.reserve.isReached && dirtyBytes >= rescueBytes && !config.hasDelays
   }
 
-  /** A pass that failed outside the reserve may succeed within it. */
+  /** A pass that failed outside the reserve may succeed within it, and any pass may once space has been freed. */
   private isPaused(partition: Partition): boolean {
     const pause = this.pauses.get(partition)
     if (pause === undefined || this.checkCount >= pause.untilCheck) return false
-    return pause.wasRescue || !this.shard.gate.reserve.isReached
+    const { freeBytes, isReached } = this.shard.gate.reserve
+    return freeBytes < 2 * pause.freeBytes && pause.wasRescue === isReached
   }
 
   private expiredHere({ log, config }: Partition): number {
@@ -146,7 +154,8 @@ export class Compactor {
     if (outcome.kind !== 'compactionFailed') return
     // What a rescue has freed is room for the next one.
     if (!pass.isRescue || pass.freedBytes <= 0) {
-      this.pauses.set(partition, { untilCheck: this.checkCount + pausedChecks, wasRescue: pass.isRescue })
+      const { freeBytes } = this.shard.gate.reserve
+      this.pauses.set(partition, { untilCheck: this.checkCount + pausedChecks, wasRescue: pass.isRescue, freeBytes })
     }
     this.shard.metrics.compactionFailed()
     const message = `compaction of ${partition.name} failed and will be retried: ${outcome.message}`
