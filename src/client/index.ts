@@ -19,6 +19,8 @@ export * from './exports.js'
  * const secure = await connect({ server: 'wss://streams.example.com:9400', token: process.env.STREAMBUS_TOKEN })
  */
 export function connect(options?: string | ConnectOptions, more?: ConnectOptions): Promise<Client> {
+  // An array would otherwise count as options without an address, and connect to the default one.
+  if (Array.isArray(options)) return connectWithThrottling({ ...more, servers: options })
   return connectWithThrottling(typeof options === 'string' ? { ...more, server: options } : options)
 }
 

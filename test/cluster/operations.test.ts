@@ -127,6 +127,9 @@ describe('operating a cluster', () => {
     await whileWriting(['clicks'], async () => {
       await cluster.broker(0).change({ type: 'assignPartitions', version: 1, assignments })
       await until('all are assigned', () => pinned().length === 6)
+      await until('the status says so', async () =>
+        (await cli('cluster status')).includes('leaves the assigned brokers of 6 partitions'),
+      )
       expect(await cli('cluster unassign clicks 6', 1)).to.contain('Use 0 to 5')
       expect(await client.admin().unassignPartitions('clicks', { partitions: [] })).to.deep.equal({ partitions: [] })
       expect(await client.admin().unassignPartitions('clicks', { partitions: [4] })).to.deep.equal({ partitions: [4] })

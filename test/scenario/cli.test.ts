@@ -236,6 +236,16 @@ describe('command line with a broker', function () {
       expect(await succeed(['topic', 'alter', 'life', '--unset', 'retention.ms'])).to.equal('changed topic life\n')
       const asJson = JSON.parse(await succeed(['topic', 'describe', 'life', '--json']))
       expect(asJson.configs['retention.ms']).to.equal('604800000')
+      const compacted = await run([
+        'topic',
+        'alter',
+        'life',
+        '--config',
+        'cleanup.policy=compact',
+        '--config',
+        'retention.ms=1s',
+      ])
+      expect(compacted.stderr).to.include('Retention has no effect with cleanup.policy=compact')
       expect(await succeed(['topic', 'delete', 'life', '--yes'])).to.equal('deleted topic life\n')
       expect(JSON.parse(await succeed(['topic', 'create', 'life', '--json']))).to.include({
         topic: 'life',

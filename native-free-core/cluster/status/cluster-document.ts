@@ -64,6 +64,8 @@ export interface SetStatus {
   readonly leader: number
   readonly term: number
   readonly partitions: number
+  /** An operator chose the brokers of its partitions. */
+  readonly isAssigned?: true
   readonly copies: readonly CopyStatus[]
 }
 

@@ -79,7 +79,8 @@ function brokerStatus(state: ClusterState, broker: BrokerImage, links: readonly 
 function setStatus(state: ClusterState, set: SetImage): SetStatus {
   const { brokerId: leader, term } = state.leaderOf(set)
   const copies = set.members.map((member) => copyStatus(state, set, member)).sort((a, b) => a.brokerId - b.brokerId)
-  return { setId: set.setId, leader, term, partitions: PlacementIndex.of(state.image).at(set).length, copies }
+  const partitions = PlacementIndex.of(state.image).at(set).length
+  return { setId: set.setId, leader, term, partitions, ...(set.isPinned === true && { isAssigned: true }), copies }
 }
 
 function maxRecords(state: ClusterState, { members }: SetImage): number {

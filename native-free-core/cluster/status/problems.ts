@@ -276,9 +276,10 @@ function* notes(state: ClusterState): Problems {
       `To survive the loss of a broker, ${first}: streambus cluster replicate --all`,
     )
   }
-  const displaced = usedSets(state)
-    .flatMap((set) => (set.isPinned === true ? PlacementIndex.of(state.image).at(set) : []))
-    .filter(({ partition }) => displacedBrokers(state.cluster, partition).length > 0)
+  const assigned = usedSets(state).flatMap((set) =>
+    set.isPinned === true ? PlacementIndex.of(state.image).at(set) : [],
+  )
+  const displaced = assigned.filter(({ partition }) => displacedBrokers(state.cluster, partition).length > 0)
   if (displaced.length > 0) {
     const left = listed(
       'broker',
@@ -287,6 +288,11 @@ function* notes(state: ClusterState): Problems {
     yield note(
       `A drain or a repair took ${partitionsText(displaced)} off the assigned ${left}.`,
       "Choose the brokers again with Kafka's tool kafka-reassign-partitions, or run: streambus cluster unassign TOPIC",
+    )
+  } else if (assigned.length > 0) {
+    yield note(
+      `Rebalancing leaves the assigned brokers of ${partitionsText(assigned)} as they are.`,
+      'To let the cluster choose them: streambus cluster unassign TOPIC',
     )
   }
   const releases = new Set(brokers.flatMap(({ brokerId }) => state.reportOf(brokerId)?.release ?? []))

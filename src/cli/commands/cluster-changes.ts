@@ -64,7 +64,12 @@ const hasNoMoves = ({ moves, waitingMoves }: ClusterDocument) => moves.length ==
 export function addBroker(invocation: Invocation, brokerId: number, options: WaitOptions): Promise<void> {
   const isUp = (cluster: ClusterDocument) => (brokerIn(cluster, brokerId)?.state ?? 'down') !== 'down'
   return withBroker(invocation, async (client) => {
-    if (options.wait && !isUp(await clusterOf(client))) {
+    const cluster = await clusterOf(client)
+    if (options.wait && !isUp(cluster)) {
+      const empty = cluster.brokers
+        .filter(({ state, holds }) => state === 'up' && holds === 0)
+        .map((one) => one.brokerId)
+      if (empty.length > 0) notice(invocation, `running, and without partitions: ${listed('broker', empty)}`)
       notice(invocation, `waiting for broker ${brokerId}; start it with this cluster's clusterPeers and clusterSecret`)
       await waitUntil(invocation, client, isUp)
     }

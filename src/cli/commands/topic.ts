@@ -58,7 +58,7 @@ export async function createTopic(invocation: Invocation, name: string, options:
     const each = (copies ?? 1) > 1 ? ` in ${copies} copies` : ''
     printOutcome(invocation, `created topic ${name} with ${countOf(partitions, 'partition')}${each}`, facts)
     warnOfIgnored(config)
-    warnOfRetention(invocation, name, config)
+    warnOfRetention(invocation, name, config, config)
   } catch (error) {
     if (!options.ifNotExists || !StreamBusError.is(error) || error.name !== 'TOPIC_ALREADY_EXISTS') throw error
     printOutcome(invocation, `topic ${name} exists`, { topic: name, created: false })
@@ -69,8 +69,12 @@ async function copiesOf(client: Client, name: string): Promise<TopicInfo['partit
   return (await client.admin().listTopics({ names: [name] }))[0]?.partitions ?? []
 }
 
-function warnOfRetention(invocation: Invocation, name: string, entries: Entries): void {
-  const warning = retentionWarningOf(name, entries)
+function warnOfRetention(invocation: Invocation, name: string, entries: Entries, changed: Entries): void {
+  const isLimited = ['retention.ms', 'retention.bytes'].some((entry) => (changed[entry] ?? '-1') !== '-1')
+  const warning =
+    isLimited && entries['cleanup.policy'] === 'compact'
+      ? 'Retention has no effect with cleanup.policy=compact. To delete old records too, set cleanup.policy=compact,delete.'
+      : retentionWarningOf(name, entries)
   if (warning !== undefined) notice(invocation, warning)
 }
 
@@ -232,12 +236,10 @@ export async function alterTopic(
     const admin = client.admin()
     if (hasEntries) await withSuggestion(invocation, client, name, admin.alterTopicConfig(name, entries))
     // The change is already made, so a failure to describe the topic only loses the warning.
-    if (concernsKeys)
-      warnOfRetention(
-        invocation,
-        name,
-        (await admin.describeTopic(name, { partial: true }).catch(() => undefined))?.configs ?? {},
-      )
+    if (concernsKeys) {
+      const { configs = {} } = (await admin.describeTopic(name, { partial: true }).catch(() => undefined)) ?? {}
+      warnOfRetention(invocation, name, configs, config)
+    }
     if (partitions === undefined) return
     await withSuggestion(invocation, client, name, admin.addPartitions(name, { partitions }))
   })

@@ -6,6 +6,7 @@ import { archiveProblemsOf } from '#core/archive/archive-summary.js'
 import { runningSource } from '#core/base/config/setting-sources.js'
 import { bytesText, latencyText, percentText, spanText } from '#core/base/text/quantities.js'
 import { listed } from '#core/cluster/status/partition-counts.js'
+import type { SetStatus } from '#core/cluster/status/cluster-document.js'
 import { voterProblems } from '#core/cluster/status/voter-problems.js'
 import { quoted } from '#core/base/text/shell-words.js'
 import { printable } from '#src/terminal/text-width.js'
@@ -150,13 +151,24 @@ function* racks({ cluster }: Survey): Verdicts {
   for (const note of voterProblems(cluster.brokers, cluster.metadataVoters ?? []))
     yield ['warn', note.what, note.remedy]
   for (const name of names) {
-    const { length } = cluster.sets.filter((set) => {
-      const inRack = set.copies.filter(({ brokerId }) => rackOf.get(brokerId) === name)
-      return set.partitions > 0 && 2 * inRack.length >= set.copies.length
-    })
-    const found = `${countOf(length, 'replica set')} would have no majority without rack ${name}`
-    if (length > 0) yield ['warn', found, 'Move the copies apart with: streambus cluster rebalance']
+    const fixes = cluster.sets
+      .filter((set) => {
+        const inRack = set.copies.filter(({ brokerId }) => rackOf.get(brokerId) === name)
+        return set.partitions > 0 && 2 * inRack.length >= set.copies.length
+      })
+      .map(rackRemedyOf)
+    for (const fix of new Set(fixes)) {
+      const sets = countOf(fixes.filter((one) => one === fix).length, 'replica set')
+      yield ['warn', `${sets} would have no majority without rack ${name}`, fix]
+    }
   }
+}
+
+function rackRemedyOf({ copies, isAssigned }: SetStatus): string {
+  if (copies.length < 3) return 'Give their topics three copies with: streambus cluster replicate TOPIC'
+  return isAssigned === true
+    ? 'Their brokers are assigned; `cluster status` names the topics. End that with: streambus cluster unassign TOPIC'
+    : 'Move the copies apart with: streambus cluster rebalance'
 }
 
 function* clocks({ answers }: Survey): Verdicts {

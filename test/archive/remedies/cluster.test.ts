@@ -158,6 +158,15 @@ describe('the remedies of a cluster', () => {
     await cluster.ready()
     await follow('Move the copies apart', await typeUntil(one, 'doctor --production', 'would have no majority'))
     await until(async () => !(await type(one, 'doctor --production', 1)).text.includes('would have no majority'))
+    const { partitionId } = one.broker.image().topicByName('single').partitions[0]
+    await one.broker.change({
+      type: 'assignPartitions',
+      version: 1,
+      assignments: [{ partitionId, brokerIds: [0, 1, 3] }],
+    })
+    await typeUntil(one, 'doctor --production', 'cluster unassign TOPIC')
+    await type(one, 'cluster unassign single')
+    await until(async () => !(await type(one, 'doctor --production', 1)).text.includes('would have no majority'))
     expect(await valuesOf(one, 'single')).to.deep.equal(range(5))
   })
 })

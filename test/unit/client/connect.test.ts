@@ -67,6 +67,11 @@ describe('connect', () => {
       expect(client.server).to.equal(broker.address)
     })
 
+    it('takes an array in place of the options for their addresses', async () => {
+      const broker = await startBroker()
+      expect((await connected([broker.address] as never)).server).to.equal(broker.address)
+    })
+
     it('goes on with the next when one is lost, and tells which it was', async () => {
       const [first, second] = [await startBroker(), await startBroker()]
       second.clusterId = first.clusterId
