@@ -58,10 +58,7 @@ export class PartitionFolders {
   }
 
   private logOf(topicId: Uuid, folder: string, config: TopicConfig, point: RecoveryPoint | undefined): SegmentedLog {
-    this.moveStrangerAway(folder, topicId, point)
-    if (this.disk.exists(`${folder}/partition.metadata`)) {
-      return SegmentedLog.open(this.disk, folder, config, point)
-    }
+    if (this.keepIfOwn(folder, topicId, point)) return SegmentedLog.open(this.disk, folder, config, point)
     if (point !== undefined && point.endOffset > point.logStartOffset) {
       throw new StreamBusError(
         'SEGMENT_DAMAGED',
@@ -71,16 +68,17 @@ export class PartitionFolders {
     return SegmentedLog.create(this.disk, folder, topicId, config, point?.logStartOffset ?? 0)
   }
 
-  /** The folder of a topic deleted just before a crash may still have the name. */
-  private moveStrangerAway(folder: string, topicId: Uuid, point: RecoveryPoint | undefined): void {
-    if (!this.disk.exists(folder)) return
+  /** Returns whether the folder is this topic's. That of a topic deleted just before a crash may still have the name. */
+  private keepIfOwn(folder: string, topicId: Uuid, point: RecoveryPoint | undefined): boolean {
     const path = `${folder}/partition.metadata`
     const isRelied = point !== undefined && point.endOffset > point.logStartOffset
-    if (isRelied && !this.disk.exists(path)) return
+    if (isRelied && !this.disk.exists(path)) return false
     const owner = isRelied ? this.ownerOf(path) : this.ownerIfKnown(path)
+    if (owner === topicId) return true
+    if (owner !== undefined) this.deleted.add(folder, owner)
     // The folder was created just before a crash and never synced, so whatever it holds is in the journal.
-    if (owner === undefined) return this.disk.removeFolder(folder)
-    if (owner !== topicId) this.deleted.add(folder, owner)
+    else if (this.disk.exists(folder)) this.disk.removeFolder(folder)
+    return false
   }
 
   private ownerIfKnown(path: string): Uuid | undefined {

@@ -70,9 +70,8 @@ export class LogProducers {
     this.snapshots.find(names)
     this.aborted.find(names)
     this.snapshots.truncateTo(endOffset)
-    const path = `${folder}/${leaderEpochFileName}`
-    if (disk.exists(path)) {
-      this.epochs = new LeaderEpochs(parseLeaderEpochs(decodeUtf8(readWhole(disk, path))))
+    if (names.includes(leaderEpochFileName)) {
+      this.epochs = new LeaderEpochs(parseLeaderEpochs(decodeUtf8(readWhole(disk, `${folder}/${leaderEpochFileName}`))))
       this.epochs.truncateTo(endOffset)
     }
   }

@@ -61,7 +61,9 @@ export class OpenFiles {
   /** Call it when the log may have opened files. */
   used(log: LogFiles): void {
     this.note(log)
-    for (let left = closedPerUse; left > 0 && this.fileCount > this.most; left--) this.close(this.oldest!)
+    // With `syncMany`, nearly all logs are unsynced, so asking them to close their files achieves nothing.
+    const tries = this.syncMany === undefined ? closedPerUse : 0
+    for (let left = tries; left > 0 && this.fileCount > this.most; left--) this.close(this.oldest!)
     while (this.fileCount > 2 * this.most) this.syncAndClose()
   }
 

@@ -60,8 +60,12 @@ export function openSegments(
   }
   const opening = new Opening(segments, point, indexIntervalBytes)
   if (segments.all.length === 0) segments.restartAt(logStartOffset, nowMs)
-  else opening.recover()
-  if ((point?.endOffset ?? 0) <= logStartOffset) proveNames(segments)
+  else {
+    // A small log has no index files, and looking for them is a tenth of its open.
+    if (!names.some((name) => name.endsWith('index'))) segments.active.beginIndexes()
+    opening.recover()
+  }
+  if ((point?.endOffset ?? 0) <= logStartOffset) proveNames(segments, names)
   if (point !== undefined && segments.endOffset < point.endOffset) {
     throw new StreamBusError(
       'SEGMENT_DAMAGED',
@@ -88,11 +92,11 @@ function deleteLeftovers({ disk, folder }: SegmentList): string[] {
  * Marks the folder's names for syncing. No recovery point relies on anything in it, so they may exist only in the page
  * cache.
  */
-function proveNames(segments: SegmentList): void {
+function proveNames(segments: SegmentList, names: readonly string[]): void {
   const { disk, folder, syncs } = segments
   const path = `${folder}/${partitionMetadataFileName}`
   // Rewrite the file too, because after a failed sync no later sync writes the cached data to disk.
-  if (disk.exists(path)) rewriteRange(disk, path, 0, disk.sizeOf(path))
+  if (names.includes(partitionMetadataFileName)) rewriteRange(disk, path, 0, disk.sizeOf(path))
   syncs.mark(path, 'file')
   segments.markFirstName()
   syncs.mark(folder.slice(0, Math.max(folder.lastIndexOf('/'), 1)), 'folder')

@@ -122,6 +122,7 @@ class SegmentWalk {
   }
 
   private walk(start: number, end: number, depth: 'headers' | 'crc', isDense: boolean): string | undefined {
+    if (start === end) return undefined
     const { segment } = this
     const bounds = { path: segment.path, baseOffset: segment.baseOffset }
     return segment.withReader((read) => {

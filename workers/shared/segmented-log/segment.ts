@@ -104,8 +104,13 @@ export class Segment {
     this.file = this.disk.open(this.path, 'create')
     if (this.disk.size(this.file) > 0) this.disk.truncate(this.file, 0)
     for (const path of [this.indexPath, this.timeIndexPath]) if (this.disk.exists(path)) this.disk.remove(path)
-    this.index = new SegmentIndex(this.disk, this.indexPath, this.timeIndexPath)
+    this.beginIndexes()
     return this
+  }
+
+  /** Call it only if the segment has no index files. */
+  beginIndexes(): void {
+    this.index = new SegmentIndex(this.disk, this.indexPath, this.timeIndexPath)
   }
 
   /** The indexes, loaded on first use. */

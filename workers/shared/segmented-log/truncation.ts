@@ -12,7 +12,8 @@ export function truncateSegments(
   indexIntervalBytes: number,
   nowMs: number,
 ): void {
-  if (offset <= segments.baseOffset) return segments.restartAt(Math.max(offset, 0), nowMs)
+  // A first segment that is emptied keeps its file. ext4 is slow to create files among thousands of deleted ones.
+  if (offset < segments.baseOffset) return segments.restartAt(Math.max(offset, 0), nowMs)
   const segment = segments.holding(offset)
   segments.deleteAfter(segments.all.indexOf(segment))
   if (offset < segment.endOffset) {
