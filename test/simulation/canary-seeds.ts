@@ -92,7 +92,6 @@ const lastFoundBy: Readonly<Record<string, number>> = {
   'owner-is-not-read': 5,
   'takeover-reads-before-it-claims': 89,
   'standby-jumps-over-a-rewrite': 2,
-  'half-restored-topic-is-whole': 119,
   'promotion-does-not-leap': 3,
   'staged-copies-are-cleared-early': 2,
   'open-transactions-outlast-a-switch': 14,

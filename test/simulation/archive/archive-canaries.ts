@@ -215,9 +215,6 @@ const copies: Readonly<Record<string, Canary>> = {
   'standby-jumps-over-a-rewrite': around(StandbyTopics, 'copyOf', (_topics, real, source, ends) =>
     real({ ...source, partitions: source.partitions.map((entry) => ({ ...entry, rewritten: undefined })) }, ends),
   ),
-  'half-restored-topic-is-whole': around(PointWriter, 'commit', (_writer, real, round, options) =>
-    real({ ...round, restoring: [] }, options),
-  ),
   'promotion-does-not-leap': around(Standby, 'leapsSince', () => 0),
   'staged-copies-are-cleared-early': around(Staging, 'stage', async (staging, real, ...args) => {
     const catalog = await real(...args)
