@@ -11,6 +11,7 @@ import { HostedCluster, kafkaPort, program, serverOf, type Variant } from '../..
 import { brokerIds, type Network, nameOf, spareHost } from '../../hosts/network.js'
 import { run } from '../../kafka/program.js'
 import { Disk } from './disk.js'
+import { survivor } from './faults.js'
 
 export interface SiteOptions {
   readonly network: Network
@@ -23,6 +24,7 @@ export interface SiteOptions {
 const MiB = 2 ** 20
 const grpcPort = 10400
 const leak = new URL('./leak.js', import.meta.url).href
+const touchRings = new URL('./touch-rings.js', import.meta.url).href
 const compacted = ['cleanup.policy=compact', 'key.index=latest']
 /** The settings of each topic. The flow and the queue create their own. */
 const topics: Readonly<Record<string, readonly string[]>> = {
@@ -76,7 +78,8 @@ export class Site {
     }
     const env = { ...this.store.environment, SOAK_LEAK_BYTES_PER_SECOND: `${leakBytesPerSecond}` }
     const release = this.notUpgraded.has(host) ? oldRelease : program
-    return { config, env, launch: leakBytesPerSecond > 0 ? ['--import', leak, release] : [release] }
+    const imports = [...(host === survivor ? [touchRings] : []), ...(leakBytesPerSecond > 0 ? [leak] : [])]
+    return { config, env, launch: [...imports.flatMap((url) => ['--import', url]), release] }
   }
 
   async open(): Promise<void> {
