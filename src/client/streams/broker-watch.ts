@@ -1,5 +1,5 @@
 /**
- * Watches the broker that a client's stream requests go to, and aborts them if it is unreachable while another broker
+ * Watches each broker that a client's stream requests go to, and aborts them if it is unreachable while another broker
  * responds.
  * Runs on: main thread of clients, browsers. Touches: the carrier, a timer while requests are open.
  *
@@ -21,20 +21,13 @@ const tickIntervalMs = 100
 const pauseAfterRefusalMs = 300
 
 export class BrokerWatch {
-  private readonly brokers: Brokers
-  private readonly carrier: Carrier
-  private readonly newCarrier: () => Carrier
-  private readonly open = new Map<Scope, OpenRequest>()
-  /** When each server may be pinged again. Infinity while a ping is unanswered. */
-  private readonly mayPingAtMs = new Map<string, number>()
-  private server = ''
-  private watch = new SilenceWatch(0)
-  /** The scope of the pings and the probe. It ends when the broker responds. */
-  private inquiry: Scope | undefined
-  private witness = ''
+  readonly brokers: Brokers
+  readonly carrier: Carrier
+  readonly newCarrier: () => Carrier
+  dataAtMs = 0
+  /** A reader may stay on one broker while a retry has moved on to another. */
+  private readonly byServer = new Map<string, ServerWatch>()
   private timer: ReturnType<typeof setInterval> | undefined
-  private hasHeard = false
-  private dataAtMs = 0
 
   /** `newCarrier` must return a carrier that shares no connection with `carrier`. */
   constructor(brokers: Brokers, carrier: Carrier, newCarrier: () => Carrier) {
@@ -46,14 +39,15 @@ export class BrokerWatch {
   /** Watches a request until its scope ends. Returns a function to call whenever part of the response arrives. */
   add(request: CarriedRequest, scope: Scope): () => void {
     const entry = { request, isAnswered: false }
+    const one = this.byServer.get(request.server) ?? new ServerWatch(this, request.server)
     if (this.brokers.mayHaveOthers && !scope.signal.aborted) {
-      this.open.set(scope, entry)
-      scope.signal.addEventListener('abort', () => this.open.delete(scope))
+      this.byServer.set(request.server, one)
+      one.open.set(scope, entry)
+      scope.signal.addEventListener('abort', () => one.open.delete(scope))
       this.timer ??= setInterval(() => this.tick(performance.now()), tickIntervalMs)
     }
     return () => {
-      entry.isAnswered = true
-      this.hasHeard ||= request.server === this.server
+      entry.isAnswered = one.hasHeard = true
     }
   }
 
@@ -63,35 +57,65 @@ export class BrokerWatch {
   }
 
   private tick(nowMs: number): void {
-    // The oldest request may still be waiting on a broker that newer requests have left.
-    const [oldest] = this.open.values()
-    if (oldest?.request.server !== this.server) this.turnTo(oldest?.request.server ?? '', nowMs)
-    if (oldest === undefined) return this.stop()
+    for (const [server, one] of this.byServer) {
+      if (one.open.size > 0 && one.tick(nowMs)) continue
+      one.endInquiry()
+      this.byServer.delete(server)
+    }
+    if (this.byServer.size === 0) this.stop()
+  }
+
+  stop(): void {
+    for (const one of this.byServer.values()) one.endInquiry()
+    this.byServer.clear()
+    clearInterval(this.timer)
+    this.timer = undefined
+  }
+}
+
+class ServerWatch {
+  readonly open = new Map<Scope, OpenRequest>()
+  hasHeard = false
+  private readonly owner: BrokerWatch
+  private readonly server: string
+  /** When each server may be pinged again. Infinity while a ping is unanswered. */
+  private readonly mayPingAtMs = new Map<string, number>()
+  private readonly watch = new SilenceWatch(performance.now())
+  /** The scope of the pings and the probe. It ends when the broker responds. */
+  private inquiry: Scope | undefined
+  private witness = ''
+
+  constructor(owner: BrokerWatch, server: string) {
+    this.owner = owner
+    this.server = server
+  }
+
+  /** Returns false once it has aborted the requests. */
+  tick(nowMs: number): boolean {
     const { watch, server, hasHeard } = this
-    const others = this.brokers.othersThan(server)
+    const others = this.owner.brokers.othersThan(server)
     const expects = others.length === 0 ? 'nothing' : this.expectation(nowMs)
     this.hasHeard = false
     if (hasHeard) this.endInquiry()
     const action = watch.step(nowMs, { hasHeard, expects, isAccused: false })
     if (watch.state === 'unreachable') return this.leave()
-    if (watch.state === 'quiet') return
-    const request = [...this.open.values()].reverse().find((one) => one.request.server === server)!.request
+    if (watch.state === 'quiet') return true
+    const { request } = [...this.open.values()].at(-1)!
     if (action === 'probe') void this.probe(request, nowMs)
     for (const to of watch.needsWitness(nowMs) ? [server, ...others] : [server]) void this.ping(to, request, nowMs)
+    return true
   }
 
   private expectation(nowMs: number): Expectation {
-    for (const { request, isAnswered } of this.open.values()) {
-      if (request.server === this.server && !(request.isLive && isAnswered)) return 'an answer'
-    }
-    return nowMs - this.dataAtMs < rareAfterMs ? 'records' : 'rare records'
+    for (const { request, isAnswered } of this.open.values()) if (!(request.isLive && isAnswered)) return 'an answer'
+    return nowMs - this.owner.dataAtMs < rareAfterMs ? 'records' : 'rare records'
   }
 
   /** Never rejects. */
   private async ping(server: string, request: CarriedRequest, nowMs: number): Promise<void> {
     if (nowMs < (this.mayPingAtMs.get(server) ?? 0)) return
     this.mayPingAtMs.set(server, Infinity)
-    const isAlive = await this.ask(this.carrier, { ...request, server })
+    const isAlive = await this.ask(this.owner.carrier, { ...request, server })
     if (isAlive === undefined) return
     this.mayPingAtMs.set(server, isAlive ? 0 : performance.now() + pauseAfterRefusalMs)
     if (!isAlive) return
@@ -102,7 +126,7 @@ export class BrokerWatch {
 
   /** Never rejects. */
   private async probe(request: CarriedRequest, nowMs: number): Promise<void> {
-    const carrier = this.newCarrier()
+    const carrier = this.owner.newCarrier()
     this.watch.probeBegan(nowMs)
     if (await this.ask(carrier, request)) this.watch.probeSucceeded(performance.now())
     carrier.close()
@@ -119,29 +143,16 @@ export class BrokerWatch {
     return inquiry.signal.aborted ? undefined : answer !== undefined && answer.status < 500
   }
 
-  private leave(): void {
-    const { server } = this
-    this.brokers.avoid(server, this.witness)
+  private leave(): false {
+    this.owner.brokers.avoid(this.server, this.witness)
     const error = new Error("it doesn't answer, while another broker does")
-    for (const [scope, { request }] of this.open) if (request.server === server) scope.end(error)
-    this.turnTo('', 0)
+    for (const scope of this.open.keys()) scope.end(error)
+    return false
   }
 
-  private turnTo(server: string, nowMs: number): void {
-    this.endInquiry()
-    this.server = server
-    this.watch = new SilenceWatch(nowMs)
-  }
-
-  private endInquiry(): void {
+  endInquiry(): void {
     this.inquiry?.end()
     this.inquiry = undefined
     this.mayPingAtMs.clear()
-  }
-
-  stop(): void {
-    this.turnTo('', 0)
-    clearInterval(this.timer)
-    this.timer = undefined
   }
 }
