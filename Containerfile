@@ -30,7 +30,7 @@ COPY --from=build /build/package.json /build/LICENSE /build/NOTICE /build/README
 COPY --from=build /build/deploy/container/health.mjs health.mjs
 # Any other user id is in the group 0, under Docker's --user as on OpenShift.
 RUN install -d -o 10001 -g 0 -m 0770 /var/lib/streambus && ln -s /opt/streambus/bin/streambus.js /usr/bin/streambus
-ENV NODE_ENV=production STREAMBUS_HOST=:: STREAMBUS_DATA_FOLDER=/var/lib/streambus
+ENV NODE_ENV=production MALLOC_ARENA_MAX=4 STREAMBUS_HOST=:: STREAMBUS_DATA_FOLDER=/var/lib/streambus
 USER 10001:10001
 VOLUME /var/lib/streambus
 EXPOSE 9400

@@ -133,7 +133,7 @@ describe('the container files', () => {
     const variables = last('ENV')
       .split(' ')
       .map((pair) => pair.split('=')[0]!)
-    expect(variables).to.have.members(['NODE_ENV', 'STREAMBUS_HOST', 'STREAMBUS_DATA_FOLDER'])
+    expect(variables).to.have.members(['NODE_ENV', 'MALLOC_ARENA_MAX', 'STREAMBUS_HOST', 'STREAMBUS_DATA_FOLDER'])
     expect(service['ports']).to.deep.equal(['127.0.0.1:9400:9400'])
   })
 

@@ -76,7 +76,12 @@ export class Site {
       archiveUrl: this.store.url().replace('127.0.0.1', nameOf('clients')),
       archiveKeyFile: join(this.folder, 'archive.key'),
     }
-    const env = { ...this.store.environment, SOAK_LEAK_BYTES_PER_SECOND: `${leakBytesPerSecond}` }
+    // The unit and the image set MALLOC_ARENA_MAX.
+    const env = {
+      ...this.store.environment,
+      MALLOC_ARENA_MAX: '4',
+      SOAK_LEAK_BYTES_PER_SECOND: `${leakBytesPerSecond}`,
+    }
     const release = this.notUpgraded.has(host) ? oldRelease : program
     const imports = [...(host === survivor ? [touchRings] : []), ...(leakBytesPerSecond > 0 ? [leak] : [])]
     return { config, env, launch: [...imports.flatMap((url) => ['--import', url]), release] }
