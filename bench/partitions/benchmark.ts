@@ -67,7 +67,9 @@ export const benchmark = defineBenchmark({
 
 const partitionsPerTopic = 3000
 const requestsAtOnce = 500
-const idleMs = 5000
+/** After a load, V8 spends about half a minute on shrinking each thread's heap. */
+const restMs = 40_000
+const idleMs = 10_000
 /** Brokers count as quiet below this share of a core each. */
 const quietShare = 0.2
 const longestWaitMs = 120_000
@@ -152,6 +154,7 @@ class Run {
 
   private async measureIdle(): Promise<void> {
     await this.untilQuiet()
+    await delay(restMs)
     const shares = await this.sharesOver(idleMs)
     this.found['idlePercent'] = 100 * Math.max(...shares)
     this.found['residentMiB'] = Math.max(...this.cluster.brokers.map(({ pid }) => residentMiBOf(pid!) ?? 0))

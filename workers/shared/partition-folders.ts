@@ -68,7 +68,7 @@ export class PartitionFolders {
     return SegmentedLog.create(this.disk, folder, topicId, config, point?.logStartOffset ?? 0)
   }
 
-  /** Returns whether the folder is this topic's. That of a topic deleted just before a crash may still have the name. */
+  /** Returns whether the folder is this topic's. A topic deleted just before a crash may still have its name. */
   private keepIfOwn(folder: string, topicId: Uuid, point: RecoveryPoint | undefined): boolean {
     const path = `${folder}/partition.metadata`
     const isRelied = point !== undefined && point.endOffset > point.logStartOffset

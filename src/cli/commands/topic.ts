@@ -73,7 +73,7 @@ function warnOfRetention(invocation: Invocation, name: string, entries: Entries,
   const isLimited = ['retention.ms', 'retention.bytes'].some((entry) => (changed[entry] ?? '-1') !== '-1')
   const warning =
     isLimited && entries['cleanup.policy'] === 'compact'
-      ? 'Retention has no effect with cleanup.policy=compact. To delete old records too, set cleanup.policy=compact,delete.'
+      ? 'Retention has no effect with cleanup.policy=compact. To delete old records too, use compact,delete.'
       : retentionWarningOf(name, entries)
   if (warning !== undefined) notice(invocation, warning)
 }

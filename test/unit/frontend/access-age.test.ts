@@ -36,7 +36,7 @@ describe('the age of users and ACLs', () => {
     expect([await isStaleAfter(7), await isStaleAfter(1)]).to.eql([false, true])
   })
 
-  it('reaches the limit in time, although a leader that is cut off answers for two more election timeouts', async () => {
+  it('reaches the limit in time, although a cut-off leader answers for two more election timeouts', async () => {
     const { quorum, isStaleAfter } = brokerWith(10_000)
     await isStaleAfter(5)
     await isStaleAfter(0.8, 800)
