@@ -167,7 +167,8 @@ function* racks({ cluster }: Survey): Verdicts {
 function rackRemedyOf({ copies, isAssigned }: SetStatus): string {
   if (copies.length < 3) return 'Give their topics three copies with: streambus cluster replicate TOPIC'
   return isAssigned === true
-    ? 'Their brokers are assigned; `cluster status` names the topics. End that with: streambus cluster unassign TOPIC'
+    ? 'Their brokers are assigned. `streambus cluster status` names the topics. ' +
+        'End that with: streambus cluster unassign TOPIC'
     : 'Move the copies apart with: streambus cluster rebalance'
 }
 

@@ -164,8 +164,11 @@ describe('the remedies of a cluster', () => {
       version: 1,
       assignments: [{ partitionId, brokerIds: [0, 1, 3] }],
     })
-    await typeUntil(one, 'doctor --production', 'cluster unassign TOPIC')
-    await type(one, 'cluster unassign single')
+    await one.admin.createTopic({ name: 'pair', replicationFactor: 2 })
+    const placed = await typeUntil(one, 'doctor --production', 'cluster unassign TOPIC')
+    expect((await follow('names the topics', placed)).text).to.match(/1 partition\s+of\s+topic\s+single/)
+    await follow('End that with', placed, { fill: { TOPIC: 'single' } })
+    await follow('Give their topics three copies', placed, { fill: { TOPIC: 'pair' } })
     await until(async () => !(await type(one, 'doctor --production', 1)).text.includes('would have no majority'))
     expect(await valuesOf(one, 'single')).to.deep.equal(range(5))
   })

@@ -21,7 +21,7 @@ describe("the watch of a stream client's brokers", () => {
     [working, silent],
     [silent, working],
   ]) {
-    it(`leaves the silent one while another has the ${servers[0] === working ? 'older' : 'newer'} request`, async () => {
+    it(`leaves the silent one beside the ${servers[0] === working ? 'older' : 'newer'} request`, async () => {
       watch = new BrokerWatch(new Brokers({ servers }), carrier, () => carrier)
       const scopes = new Map(servers.map((server) => [server, new Scope()]))
       for (const [server, scope] of scopes) {
