@@ -120,7 +120,7 @@ function problemsOf(document: Document): Problem[] {
       free < reserve,
       true,
       `The disk is full: ${bytesText(free)} are free, and writes stop below ${bytesText(reserve)}.`,
-      'Free space, shorten the retention of topics, or lower diskReserveBytes (0 means 5 % of the disk, up to 1 GiB).',
+      'Free space, shorten the retention of topics, or lower diskReserveBytes.',
     ],
     [
       free >= reserve && free < 2 * reserve,
