@@ -25,14 +25,16 @@ export const benchmark = defineBenchmark({
     seconds: { default: 4, about: 'of each run' },
     cluster: { default: false, about: 'three brokers, without the rows that need TLS' },
     teams: { default: false, about: 'sign in by OIDC, with the ACLs and quotas of the guide' },
+    apart: { default: false, about: 'only the floods on a separate broker' },
     checkout: { default: '', about: 'measure the brokers of another built checkout' },
   },
-  plan({ seconds, cluster, teams, checkout }) {
+  plan({ seconds, cluster, teams, apart: isOnlyApart, checkout }) {
+    const compared = isOnlyApart ? [apart] : ['streambus', apart]
     const partOf = (layout: Layout, more: Row<Stages>[]): Part<Stages> => {
       const ids = Object.keys(floods).filter((id) => (floods[id]!.needsTls === true) === (layout === 'tls'))
       let usual: ByProbe<number>
       return definePart({
-        rows: [...ids.map((id) => floodRow(id, seconds, () => usual)), ...more],
+        rows: [...ids.map((id) => floodRow(id, compared, seconds, () => usual)), ...more],
         async start(places, subjects) {
           const start = (): Promise<Stage> =>
             startStage(
@@ -49,7 +51,7 @@ export const benchmark = defineBenchmark({
         stop: (stage) => Promise.all([stage, stage.separate].map(async (one) => one?.cluster?.close())),
       })
     }
-    const shares = teams ? [] : sharedFloods.map((id) => shareRow(id, seconds))
+    const shares = teams || isOnlyApart ? [] : sharedFloods.map((id) => shareRow(id, seconds))
     return {
       subjects: { streambus: 'StreamBus', [apart]: 'the flood on a separate broker' },
       parts: cluster ? [partOf('cluster', shares)] : [partOf('plain', shares), partOf('tls', [])],
@@ -58,7 +60,7 @@ export const benchmark = defineBenchmark({
   },
 })
 
-function floodRow(id: string, seconds: number, usual: () => ByProbe<number>): Row<Stages> {
+function floodRow(id: string, subjects: string[], seconds: number, usual: () => ByProbe<number>): Row<Stages> {
   const { title, connections, depth } = floods[id]!
   const measure = async (stage: Stage, count: () => Promise<FloodCounts>): Promise<Figures> => {
     const elections = await electionsOf(stage)
@@ -77,7 +79,7 @@ function floodRow(id: string, seconds: number, usual: () => ByProbe<number>): Ro
   return {
     id,
     title,
-    subjects: ['streambus', apart],
+    subjects,
     figures: {
       slowestMs: { title: 'the slowest P99, ms' },
       ofBound: { title: 'the worst P99 over 3 times the usual one, or over 25 ms more', isDetail: true },
