@@ -103,7 +103,8 @@ function noTopic(invocation: Invocation, name: string, names: readonly string[])
   if (isReservedTopicName(name)) return missingTopic(name, `there is no topic "${name}"`)
   const nearest = nearestOf(name, names)
   if (isAuditCopyName(name)) {
-    const remedy = nearest === undefined ? 'Only a restore creates such a topic.' : `Did you mean "${nearest}"?`
+    const remedy =
+      nearest === undefined ? 'A restore keeps old audit entries in such a topic.' : `Did you mean "${nearest}"?`
     return new StreamBusError('UNKNOWN_TOPIC_OR_PARTITION', `there is no topic "${name}"`, { remedy })
   }
   const create = `${invocation.typed} topic create ${quoted(name)}`
