@@ -19,7 +19,10 @@ import type { ShardProxy } from '../shards/shard-proxy.js'
 import { coordinatorSenderOf, type Sender } from '../shards/sender.js'
 
 const topicName = '__consumer_offsets'
-/** Closed connections are dropped once there are this many more than at the last sweep. */
+/**
+ * Closed connections are dropped after this many requests, plus one for each open connection. Counting only new
+ * connections would keep them for long, and one of another broker holds on to its whole channel.
+ */
 const sweepAfter = 256
 
 /** What coordinators need to know about a connection. */
@@ -55,7 +58,7 @@ export class GroupProxy {
   /** Requests that wait for the topic share one promise, which keeps them in order. Later ones queue behind them. */
   private line: { readonly topic: Promise<TopicImage>; count: number } | undefined
   private nextNumber = 1
-  private sweepAt = sweepAfter
+  private requestsUntilSweep = sweepAfter
 
   constructor(context: GroupContext, throttled: (key: string, limit: number) => StreamBusError) {
     this.context = context
@@ -210,6 +213,7 @@ export class GroupProxy {
   }
 
   private numberOf(caller: GroupSender): number {
+    if (--this.requestsUntilSweep === 0) this.sweep()
     // No event can reach it.
     if (caller.isClosed) return 0
     const known = this.numbers.get(caller)
@@ -218,13 +222,12 @@ export class GroupProxy {
     this.nextNumber = (number % 0xffff_fffe) + 1
     this.numbers.set(caller, number)
     this.connections.set(number, caller)
-    if (this.connections.size >= this.sweepAt) this.sweep()
     return number
   }
 
   private sweep(): void {
     for (const [number, caller] of this.connections) if (caller.isClosed) this.connections.delete(number)
-    this.sweepAt = this.connections.size * 2 + sweepAfter
+    this.requestsUntilSweep = this.connections.size + sweepAfter
   }
 
   /** Keeps one request waiting on each shard that has our groups, because a shard can only reply. */

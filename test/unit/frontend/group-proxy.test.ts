@@ -1,5 +1,5 @@
 /**
- * The order in which a connection's requests reach the coordinators.
+ * The order in which a connection's requests reach the coordinators, and how long the proxy keeps a connection.
  * Runs on: the test process.
  */
 import { setImmediate as nextTurn } from 'node:timers/promises'
@@ -48,5 +48,17 @@ describe('the group proxy', () => {
     pass()
     await answers
     expect(sent).to.deep.equal([1, 3])
+  })
+
+  it('lets go of a closed connection although no new one comes', () => {
+    const forwarder = { coordinate: () => undefined }
+    const proxy = new GroupProxy({ router: { forwarder } } as never, undefined as never)
+    const [staying, leaving] = [{ isClosed: false }, { isClosed: false }]
+    const ask = (caller: object) => void proxy.send(caller as CoordinatorCaller, 0, 26, Uint8Array.of())
+    ask(staying)
+    ask(leaving)
+    leaving.isClosed = true
+    for (let count = 0; count < 300; count++) ask(staying)
+    expect([...proxy['connections'].values()]).to.deep.equal([staying])
   })
 })
