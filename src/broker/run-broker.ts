@@ -13,6 +13,7 @@ import { RecentLog } from './process/recent-log.js'
 import type { Log } from './process/log-sink.js'
 import type { MetadataHandle } from './threads/metadata-handle.js'
 import { monotonicMicroseconds, SystemdNotifier } from './process/notify-systemd.js'
+import { trimWhenQuiet } from './process/quiet-trim.js'
 import { endAsHungUp, listenToSignals, type StopSignal } from './process/signals.js'
 import { tuneYoungGeneration } from './process/young-generation.js'
 import { type Broker, startLoaded } from './start-broker.js'
@@ -67,6 +68,7 @@ export async function runBroker(options: RunOptions): Promise<number> {
   const readyStatus = `ready on ${broker.url}, ${broker.facts.shardCount} shards`
   systemd?.sendNotice({ READY: 1, STATUS: readyStatus })
   const watchdog = watch(broker, systemd, log)
+  trimWhenQuiet()
   reloads.begin(() => void reload(broker, log, systemd, readyStatus))
   const outcome = await Promise.race([ended.promise, stopped])
   reloads.end()
