@@ -6,6 +6,8 @@
 import { assert } from '#core/base/errors/assert.js'
 
 const initialSize = 8
+/** 2.5 KiB. An index of this size isn't worth shrinking. */
+const keptSize = 64
 /** Shared until the first batch, because most of very many partitions are idle. */
 const noFloats = new Float64Array(0)
 const noIntegers = new Uint32Array(0)
@@ -38,7 +40,7 @@ export class ExtentIndex {
     floorPosition: number,
   ): void {
     if (this.count === this.lengths.length) this.trimBelow(floorPosition)
-    if (this.count === this.lengths.length) this.grow()
+    if (this.count === this.lengths.length) this.resize(Math.max(initialSize, 2 * this.count))
     const slot = (this.first + this.count) & (this.lengths.length - 1)
     this.baseOffsets[slot] = baseOffset
     this.counts[slot] = recordCount
@@ -116,29 +118,35 @@ export class ExtentIndex {
     this.settledCount = 0
   }
 
-  /**
-   * Call it only when all slots are in use. It copies in bulk, because a closure per element takes milliseconds
-   * (measured: 20 times as long).
-   */
-  private grow(): void {
-    const size = Math.max(initialSize, this.lengths.length * 2)
-    this.baseOffsets = unrolled(this.baseOffsets, this.first, new Float64Array(size))
-    this.positions = unrolled(this.positions, this.first, new Float64Array(size))
-    this.maxTimestamps = unrolled(this.maxTimestamps, this.first, new Float64Array(size))
-    this.lengths = unrolled(this.lengths, this.first, new Uint32Array(size))
-    this.counts = unrolled(this.counts, this.first, new Uint32Array(size))
-    this.endBytes = unrolled(this.endBytes, this.first, new Float64Array(size))
+  /** Drops the extents below the floor. If the rest fill at most an eighth of the slots, it frees most of those. */
+  shrink(floorPosition: number): void {
+    if (this.lengths.length <= keptSize) return
+    this.trimBelow(floorPosition)
+    if (8 * this.count > this.lengths.length) return
+    let size = keptSize
+    while (size < 2 * this.count) size *= 2
+    this.resize(size)
+  }
+
+  /** `size` is a power of two. */
+  private resize(size: number): void {
+    this.baseOffsets = this.unrolled(this.baseOffsets, new Float64Array(size))
+    this.positions = this.unrolled(this.positions, new Float64Array(size))
+    this.maxTimestamps = this.unrolled(this.maxTimestamps, new Float64Array(size))
+    this.lengths = this.unrolled(this.lengths, new Uint32Array(size))
+    this.counts = this.unrolled(this.counts, new Uint32Array(size))
+    this.endBytes = this.unrolled(this.endBytes, new Float64Array(size))
     this.first = 0
   }
-}
 
-/** Copies a full circular array that begins at `first` to the start of `into`, and returns `into`. */
-function unrolled<Elements extends Float64Array | Uint32Array>(
-  from: Elements,
-  first: number,
-  into: Elements,
-): Elements {
-  into.set(from.subarray(first))
-  into.set(from.subarray(0, first), from.length - first)
-  return into
+  /**
+   * Copies the slots in use to the start of `into`, and returns `into`. It copies in bulk, because a closure per
+   * element takes milliseconds (measured: 20 times as long).
+   */
+  private unrolled<Elements extends Float64Array | Uint32Array>(from: Elements, into: Elements): Elements {
+    const beforeWrap = from.subarray(this.first, this.first + this.count)
+    into.set(beforeWrap)
+    into.set(from.subarray(0, this.count - beforeWrap.length), beforeWrap.length)
+    return into
+  }
 }

@@ -9,6 +9,7 @@ import { openBrokerClock, type WorkerClock } from '../shared/broker-clock.js'
 import { jumpText } from '../shared/clock-jump-detector.js'
 import { hugePageBytes } from '../shared/huge-pages.js'
 import { Compactor, type CompactorPort } from './compaction/compactor.js'
+import { ExtentSweep } from './extent-sweep.js'
 import type { OpenedShard } from './open-shard.js'
 import { ProducerMonitor } from './producer-monitor.js'
 
@@ -43,6 +44,7 @@ export class PeriodicTasks {
   private readonly tuning: ThreadTuning
   private readonly warn: (message: string) => void
   private readonly producers: ProducerMonitor
+  private readonly extents: ExtentSweep
   private readonly reportedFuture = new WeakSet<object>()
   private isReserveReached = false
   private isFillFailureReported = false
@@ -64,6 +66,7 @@ export class PeriodicTasks {
     this.warn = (message) => port.say({ kind: 'log', level: 'warn', message })
     this.compactor = new Compactor(opened.shard, port)
     this.producers = new ProducerMonitor(opened.shard)
+    this.extents = new ExtentSweep(opened.shard)
     this.compactionIntervalMs = settings.config.compactionCheckIntervalMs
     this.retentionIntervalMs = settings.config.retentionCheckIntervalMs
     this.producerIdExpirationMs = settings.config.producerIdExpirationMs
@@ -104,6 +107,7 @@ export class PeriodicTasks {
     this.nextRemovalMs = nowMs + removalIntervalMs
     this.freeDeleted(nowMs)
     this.producers.look(nowMs)
+    this.extents.look()
     this.reportDiskReserve()
     this.reportFillFailure()
     if (shard !== 0 || nowMs < this.trimAtMs) return
