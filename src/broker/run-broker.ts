@@ -73,7 +73,7 @@ export async function runBroker(options: RunOptions): Promise<number> {
   const outcome = await Promise.race([ended.promise, stopped])
   reloads.end()
   if (typeof outcome !== 'string') {
-    log.error(`the broker ends: ${outcome.message} ${outcome.remedy}`)
+    log.error(`the broker ends: ${outcome.message}. ${outcome.remedy}`)
     systemd?.sendNotice({ STOPPING: 1, STATUS: `ends: ${outcome.message}` })
     await broker.abandon()
     return fatalExitCode

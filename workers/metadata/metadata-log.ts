@@ -42,7 +42,7 @@ import {
   snapshotIndexOf,
   writeSnapshot,
 } from '#core/cluster/metadata/snapshot-format.js'
-import type { Disk } from '../shared/disk.js'
+import { type Disk, systemErrorCode } from '../shared/disk.js'
 import { Journal } from '../shared/journal.js'
 import {
   chainSourceOf,
@@ -121,6 +121,7 @@ export class MetadataLog {
     disk.rename(nextPath(path), path)
     disk.syncFolder(folder)
     log.removeOtherSnapshots()
+    log.allocate()
     return { log, isNew, ...found }
   }
 
@@ -217,7 +218,7 @@ export class MetadataLog {
   private write(record: RaftRecord): void {
     const { journal } = this
     const lengthBytes = raftRecordBytes(record.payload.length)
-    this.fillAhead(lengthBytes)
+    this.fillUpTo(journal.committedPosition + journal.openBytes + 2 * lengthBytes + initialFillBytes / 4)
     const position = journal.reserve(lengthBytes)
     if (position < 0) {
       throw new StreamBusError(
@@ -230,11 +231,22 @@ export class MetadataLog {
   }
 
   /**
-   * During the first lap, fills the file with zeros ahead of the writes, so that commits overwrite allocated blocks.
+   * Takes the journal's whole room, so that a disk that fills up later can't fail a commit and end the broker.
+   * A nearly full disk's last room is left to recovery. Writes then allocate as they go.
    */
-  private fillAhead(lengthBytes: number): void {
+  private allocate(): void {
+    const { capacityBytes } = this.journal
+    if (this.disk.freeBytes(this.options.folder) < 4 * capacityBytes) return
+    try {
+      this.fillUpTo(capacityBytes)
+    } catch (error) {
+      if (systemErrorCode(error) !== 'ENOSPC') throw error
+    }
+  }
+
+  /** Fills the file with zeros, so that commits overwrite allocated blocks. */
+  private fillUpTo(end: number): void {
     const { journal } = this
-    const end = journal.committedPosition + journal.openBytes + 2 * lengthBytes + initialFillBytes / 4
     while (this.filledBytes < journal.capacityBytes && this.filledBytes < end) {
       const next = Math.min(this.filledBytes + initialFillBytes, journal.capacityBytes)
       fillWithZeros(this.disk, journal.fileHandle, this.filledBytes, next)

@@ -12,7 +12,7 @@ import {
   type RaftEntry,
   type RaftSnapshot,
 } from '#core/cluster/metadata/raft/raft-types.js'
-import { MetadataLog, type OpenedMetadataLog } from '#workers/metadata/metadata-log.js'
+import { MetadataLog, type OpenedMetadataLog, raftJournalBytes } from '#workers/metadata/metadata-log.js'
 import { MemoryDisk, PowerCut } from '../../../bench/support/memory-disk.js'
 import { Random, seedOfRun, withSeed } from '../../../bench/support/random.js'
 
@@ -35,7 +35,7 @@ function newDisk(
 let runs = 0
 function open(
   disk: MemoryDisk,
-  extra: { mustExist?: boolean; clusterId?: string; brokerId?: number } = {},
+  extra: { mustExist?: boolean; clusterId?: string; brokerId?: number; capacityBytes?: number } = {},
 ): OpenedMetadataLog {
   const runId = (++runs).toString(16).padStart(16, '0')
   return MetadataLog.open({
@@ -292,6 +292,54 @@ describe('metadata log', () => {
       }
     }
     expect(failures).to.be.greaterThan(10)
+  })
+})
+
+describe('metadata log on a full disk', () => {
+  /** A disk on which files may grow by `room.bytes` in all. */
+  function diskWith(room) {
+    const disk = newDisk(1)
+    const write = disk.write.bind(disk)
+    disk.write = (file, bytes, position) => {
+      const growth = Math.max(0, position + bytes.length - disk.size(file))
+      if (growth > room.bytes) throw Object.assign(new Error('no space left'), { code: 'ENOSPC', errno: -28 })
+      room.bytes -= growth
+      write(file, bytes, position)
+    }
+    return disk
+  }
+
+  /** Each change takes a block, so 400 reach far beyond the journal's first MiB. */
+  function expectChangesToLast(disk, log) {
+    for (let index = 1; index <= 400; index++) log.persist(work({ entries: [entry(index, 1)] }))
+    disk.cutPower()
+    disk.restart()
+    disk.write = MemoryDisk.prototype.write
+    expect(open(disk, { capacityBytes: raftJournalBytes }).restored.entries).to.have.length(400)
+  }
+
+  it('takes changes in the first lap of its journal', () => {
+    const room = { bytes: Infinity }
+    const disk = diskWith(room)
+    const { log } = open(disk, { capacityBytes: raftJournalBytes })
+    room.bytes = 0
+    expectChangesToLast(disk, log)
+  })
+
+  it('leaves the last room of a disk to recovery', () => {
+    const room = { bytes: 3 * 2 ** 20 }
+    const disk = diskWith(room)
+    disk.freeBytes = () => room.bytes
+    open(disk, { capacityBytes: raftJournalBytes })
+    expect(room.bytes).to.be.above(1.9 * 2 ** 20)
+  })
+
+  it('opens if the disk fills up meanwhile, and grows later', () => {
+    const room = { bytes: 1.5 * 2 ** 20 }
+    const disk = diskWith(room)
+    const { log } = open(disk, { capacityBytes: raftJournalBytes })
+    room.bytes = Infinity
+    expectChangesToLast(disk, log)
   })
 })
 
