@@ -6,6 +6,7 @@ import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { gunzipSync } from 'node:zlib'
 import { expect } from 'chai'
+import { queueLimits } from '#core/base/config/queue-limits.js'
 import { connect } from '#src/client/index.js'
 import type { WorkOptions } from '#src/client/queue-types.js'
 import { type ArchivedBroker, ArchiveStage, failureOf } from '../support/archive-fixture.js'
@@ -37,6 +38,9 @@ async function fill(broker: ArchivedBroker): Promise<() => Promise<void>> {
   working.catch(() => undefined)
   const filled = JSON.stringify({ ...restored, waiting: 1, running: 1 })
   await until('a job in each state', async () => JSON.stringify(await countsOf(broker)) === filled)
+  // A queue crosses a leap in the restore only if it had read all jobs. It stores that with its next change.
+  await until('the last job is read', async () => (await mails.why('0:5')).reason === 'behindKey')
+  await mails.configure({ 'queue.order': 'key' })
   return async () => {
     finish()
     await client.close({ timeoutMs: 1 }).catch(() => undefined)
@@ -52,6 +56,14 @@ async function work({ client }: ArchivedBroker, count: number, name = 'mails', o
   })
   return seen
 }
+
+const takeOver = (next: ArchivedBroker) =>
+  until('the takeover', () =>
+    next.restore({ takeOver: true }).then(
+      () => next.broker.image().topicByName('mails'),
+      () => false,
+    ),
+  )
 
 async function expectRestored(broker: ArchivedBroker): Promise<void> {
   const mails = broker.client.queue('mails')
@@ -88,18 +100,27 @@ describe('queues in the archive', () => {
     await stop()
 
     const next = await stage.start('next', { archiveUrl: archiveOf('old') })
-    await until('the takeover', () =>
-      next.restore({ takeOver: true }).then(
-        () => next.broker.image().topicByName('mails'),
-        () => false,
-      ),
-    )
+    await takeOver(next)
     expect(await next.end('mails')).to.be.above(1e9)
     await next.close()
     const restarted = await stage.start('next', { archiveUrl: archiveOf('old') })
     await expectRestored(restarted)
     expect(await restarted.client.queue('mails').redrive()).to.deep.equal({ sent: 1, missing: 0 })
     expect(await work(restarted, 1)).to.deep.equal(['dead 1'])
+  })
+
+  it('count a leap as waiting only until they have read the backlog before it', async () => {
+    const lost = await stage.start('lost')
+    const numbers = Array.from({ length: 2 * queueLimits.idleOpenJobs }, (_, number) => number)
+    await Promise.all(numbers.map((number) => lost.client.queue('mails').add(number)))
+    await lost.point()
+    await lost.close()
+    const heir = await stage.start('heir', { archiveUrl: archiveOf('lost') })
+    await takeOver(heir)
+    expect(await countsOf(heir)).to.deep.equal({ ...nothing, waiting: 1e9 + numbers.length })
+    expect(await work(heir, numbers.length)).to.have.members(numbers.map((number) => `${number} 1`))
+    await until('the queue crosses the leap', async () => (await countsOf(heir)).waiting === 0)
+    expect(await countsOf(heir)).to.deep.equal({ ...nothing, done: numbers.length })
   })
 
   it('come back from the stored archive of format 2', async () => {
