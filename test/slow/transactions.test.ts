@@ -9,6 +9,7 @@ import { tmpdir } from 'node:os'
 import { setTimeout as delay } from 'node:timers/promises'
 import { expect } from 'chai'
 import type { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { Api } from '#core/wire/protocol/codecs.generated.js'
 import { silentLog } from '#src/broker/process/log-sink.js'
 import { type Broker, startBroker } from '#src/broker/start-broker.js'
 import { askBroker, transactionsCheck } from '#src/cli/doctor/broker-checks.js'
@@ -326,6 +327,39 @@ describe('transactions', () => {
       expect(remedy).to.include('all unfinished ones from offset 0')
     })
   }
+
+  it('goes on with a transform when the offsets of an aborted transaction arrive after the next one', async () => {
+    await Promise.all([create('tardy'), create('tardy-out')])
+    const own = await connect(broker.url)
+    const request = own.connection.request.bind(own.connection)
+    let sendHeld: (() => Promise<unknown>) | undefined
+    own.connection.request = (call, options) => {
+      if (call.api !== Api.CommitInTransaction || sendHeld !== undefined) return request(call, options)
+      return new Promise((resolve, reject) => {
+        sendHeld = () => request(call).then(resolve, (error) => (reject(error), error))
+      })
+    }
+    const admin = client.admin()
+    const consumer = own.consumer({ topic: 'tardy', group: 'tardy', onWarning: () => {} })
+    const transforming = own.producer({ transactionalId: 'tardy' }).transform(consumer, async (record, tx) => {
+      await tx.send({ topic: 'tardy-out', value: record.text() })
+      if (sendHeld !== undefined) return
+      await admin.abortTransaction((await admin.listTransactions({ transactionalId: 'tardy' })).transactions[0]!)
+      tx.write({ topic: 'tardy-out', value: 'refused' })
+    })
+    const pass = async (value: string): Promise<void> => {
+      await client.producer().send({ topic: 'tardy', value })
+      await Promise.race([transforming, until(value, async () => (await read('tardy-out')).includes(value))])
+    }
+    try {
+      await pass('first')
+      expect(await sendHeld!()).to.include({ name: 'PRODUCER_FENCED' })
+      await pass('second')
+    } finally {
+      await own.close({ timeoutMs: 1 }).catch(() => undefined)
+    }
+    expect(await read('tardy-out')).to.deep.equal(['first', 'second'])
+  })
 
   it('commits neither of two nested transactions', async () => {
     await create('nested')

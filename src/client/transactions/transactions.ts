@@ -149,8 +149,7 @@ export class Transactions {
         "Use a whole number from 1 to the broker's maxTransactionTimeoutMs.",
       )
     }
-    this.identity = await this.ask(init({ transactionalId, timeoutMs, ...this.identity }))
-    this.isEpochNew = true
+    await this.nextEpoch(init({ transactionalId, timeoutMs, ...this.identity }))
   }
 
   private async inTime<Result>(work: Promise<Result>): Promise<Result> {
@@ -196,11 +195,21 @@ export class Transactions {
 
   private async finish(commit: boolean, requestTimeoutMs: number): Promise<void> {
     const request = { transactionalId: this.options.transactionalId!, ...this.identity, commit }
-    this.identity = await this.ask(end(request), requestTimeoutMs)
-    this.isEpochNew = true
+    await this.nextEpoch(end(request), requestTimeoutMs)
   }
 
-  /** A partition only reports that the epoch is stale. The response to the abort has revealed the cause. */
+  /** Only these requests can show a takeover. Any other may be late, and belong to a transaction that has ended. */
+  private async nextEpoch(request: Call<Identity>, requestTimeoutMs?: number): Promise<void> {
+    try {
+      this.identity = await this.ask(request, requestTimeoutMs)
+      this.isEpochNew = true
+    } catch (error) {
+      if (StreamBusError.is(error) && takenOver.includes(error.name)) this.fatal = error
+      throw error
+    }
+  }
+
+  /** A write or an offset only shows that the epoch is stale. The response to the abort has revealed the cause. */
   private explained(error: unknown): unknown {
     if (!StreamBusError.is(error) || ![...takenOver, 'INVALID_PRODUCER_EPOCH'].includes(error.name)) return error
     const message = 'the broker has aborted the transaction, at its timeout or for an operator'
@@ -226,7 +235,6 @@ export class Transactions {
           return await this.connection.request(request, { signal: late.signal })
         } catch (error) {
           last = StreamBusError.from(error)
-          if (takenOver.includes(last.name)) this.fatal = last
           if (!last.retriable || late.signal.aborted || this.connection.state === 'closed') throw error
         }
         await delay(backoffMs(attempt, backoff, Math.random()), late.signal)
