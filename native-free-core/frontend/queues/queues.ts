@@ -138,7 +138,7 @@ export class Queues {
       }
     } catch (error) {
       // The client must learn that its settlements have applied. Its next take gets the error.
-      if (take.settlements.length === 0) throw error
+      if (take.settlements.length === 0 || needsRepeat(take, error)) throw error
     } finally {
       if (answer.hasMore) this.waiting.passOn(waiter.line)
     }
@@ -173,9 +173,10 @@ export class Queues {
         )
       }
     })
-    // If this fails, the locks run out.
-    if (settlements.length > 0)
-      await this.ask(caller, { ...take, maxRecords: 0, settlements }, 0).catch(() => undefined)
+    if (settlements.length === 0) return parts
+    await this.ask(caller, { ...take, maxRecords: 0, settlements }, 0).catch((error: unknown) => {
+      if (needsRepeat(take, error)) throw error
+    })
     return parts
   }
 
@@ -206,6 +207,14 @@ export class Queues {
     if (heartbeat.memberEpoch === 0) await this.link.enable(heartbeat.group)
     return this.link.ask(caller, 'heartbeat', heartbeat)
   }
+}
+
+/**
+ * After a failure, the worker may have locks that it knows nothing of, and its renewals would keep them. It gets those
+ * jobs only by repeating the take's number. Without numbers, they are left to run out.
+ */
+function needsRepeat({ number }: Take, error: unknown): boolean {
+  return number !== 0 && StreamBusError.from(error).retriable
 }
 
 function checkWorker(worker: string): void {

@@ -78,7 +78,7 @@ class QueueHistory {
   private async pass(ms: number): Promise<void> {
     this.workers = this.workers.filter(({ isOver }) => !isOver)
     while (this.workers.length < this.wantedWorkers && this.world.timeline.nowMs >= this.awayUntilMs) {
-      this.workers.push(new SimWorker(this.world, this.frontEnds, `w${++this.workerCount}`))
+      this.workers.push(new SimWorker(this.world, this.host, this.frontEnds, `w${++this.workerCount}`))
     }
     await this.world.pass(ms)
     if (this.world.plan.isGentle) this.checkIdleWorkers()

@@ -9,8 +9,13 @@ import { brokerAccount } from '#core/frontend/fair/account.js'
 import type { QueueCaller, Queues, Take, Taken, TakenPart } from '#core/frontend/queues/queues.js'
 import { RecordBatchView, RecordReader } from '#core/storage/log/record-batch.js'
 import { group, type QueueWorld } from './queue-world.js'
+import type { SimHost } from './sim-host.js'
 
 const lockMs = 2 * queueLimits.minLockMs
+
+function idsIn(partition: number, { offset, count }: { offset: number; count: number }): string[] {
+  return Array.from({ length: count }, (_, index) => `${partition}:${offset + index}`)
+}
 
 export class SimWorker {
   readonly id: string
@@ -18,6 +23,7 @@ export class SimWorker {
   /** When its present take began. */
   takingSinceMs: number | undefined
   private readonly world: QueueWorld
+  private readonly host: SimHost
   private readonly frontEnds: readonly Queues[]
   private readonly caller = { account: brokerAccount, isClosed: false } as QueueCaller
   private readonly isKafka: boolean
@@ -26,8 +32,9 @@ export class SimWorker {
   private runningCount = 0
   private wake: (() => void) | undefined
 
-  constructor(world: QueueWorld, frontEnds: readonly Queues[], id: string) {
+  constructor(world: QueueWorld, host: SimHost, frontEnds: readonly Queues[], id: string) {
     this.world = world
+    this.host = host
     this.frontEnds = frontEnds
     this.id = id
     this.isKafka = !world.plan.isCommitted || world.random.chance(0.2)
@@ -58,6 +65,16 @@ export class SimWorker {
       const taken = await this.ask({ maxRecords, number: this.isKafka ? 0 : number })
       this.takingSinceMs = undefined
       for (const part of taken?.parts ?? []) this.start(part)
+      if (taken !== undefined && !this.isKafka && !this.isOver) this.checkNoneHidden(number, taken)
+    }
+  }
+
+  /** Its renewals would keep such a job from all workers. */
+  private checkNoneHidden(number: number, { parts }: Taken): void {
+    const known = new Set(parts.flatMap(({ partition, ranges }) => ranges.flatMap((range) => idsIn(partition, range))))
+    for (const [run, { partition }] of this.host.queue?.workers.get(this.id)?.runs ?? []) {
+      const hidden = run.takeNumber === number ? idsIn(partition, run).find((id) => !known.has(id)) : undefined
+      if (hidden !== undefined) throw new Error(`1: job ${hidden} is locked for ${this.id}, which never got it`)
     }
   }
 
