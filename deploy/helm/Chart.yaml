@@ -1,6 +1,6 @@
 apiVersion: v2
 name: streambus-operator
 description: The operator for StreamBus clusters, topics and users
-version: 0.25.0
-appVersion: 0.25.0
+version: 0.26.0
+appVersion: 0.26.0
 kubeVersion: '>=1.30.0-0'
