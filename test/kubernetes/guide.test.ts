@@ -113,7 +113,8 @@ describe('the guide to Kubernetes', function () {
     for (const [what, spec, reason] of mistakes) {
       expect(await failureOf(change(spec, `${what} --dry-run=server`))).to.contain(reason)
     }
-    expect(await failureOf(kubectl('scale sbc/bus --replicas 1'))).to.contain('greater than or equal to 3')
+    expect(await failureOf(kubectl('scale sbc/bus --replicas 1'))).to.contain('to or from 1')
+    expect(await failureOf(kubectl('scale sbc/bus --replicas 2'))).to.contain('use 1, or 3 or more')
     expect(await failureOf(apply(resource('Cluster', 'my.bus', {})))).to.contain('lowercase letters')
   })
 
