@@ -8,7 +8,7 @@ import { numberOption } from '../support/options.js'
 export const failedOnce: Readonly<Record<string, readonly number[]>> = {
   broker: [453, 20_676, 20_821, 532_652_874, 549_961_961],
   sets: [11],
-  queues: [2, 26],
+  queues: [2, 26, 37],
   'archive --mistakes': [87],
 }
 
