@@ -181,8 +181,10 @@ export async function shareDeliveries(player: Player): Promise<void> {
   await first.take('after a release')
   await first.acknowledge('close', [], { shareSessionEpoch: -1 })
   await first.take('after a closed session')
-  first.disconnect()
+  // When a group's last session drops, Kafka reloads its state, and may do so before it has stored this delivery.
   const second = await member('second').join()
+  await second.fetch('another holds it')
+  first.disconnect()
   await second.take('after a dropped connection')
   await second.beat('leave', { memberEpoch: -1 })
   await first.fetch('after its owner has left')
