@@ -109,6 +109,8 @@ describe('groups on the command line', function () {
 
   it('describe says how far behind, list sorts by it, and both come as JSON', async () => {
     const topic = await newTopic(2, 5)
+    // The command can end before it knows where the other partition starts, and then commits nothing there.
+    await client.admin().resetOffsets('late-a', 'earliest', { topic })
     await succeed('consume', topic, '-g', 'late-a', '-q', '-n', '1')
     await client.admin().resetOffsets('late-b', 'latest', { topic })
     const described = await succeed('group', 'describe', 'late-a')
