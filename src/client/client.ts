@@ -56,8 +56,6 @@ export interface ConnectOptions {
    * reason, and `signal` cancels the wait. Default false: `connect` rejects when no broker answers.
    */
   readonly waitForBroker?: boolean | undefined
-  /** If true, an unknown option or record field is an error. Default false: each gets one warning. */
-  readonly strict?: boolean | undefined
   /** Cancels the attempt to connect. */
   readonly signal?: AbortSignal | undefined
   /** Called when the connection is lost, when it is restored, and when the broker refuses this client for good. */
@@ -77,7 +75,7 @@ export interface CloseOptions {
 
 const defaultCloseTimeoutMs = 5000
 
-const connectOptionNames: OptionNames<Omit<ConnectOptions, 'onThrottle'>> = {
+const connectOptionNames: OptionNames<ConnectOptions> = {
   server: 1,
   token: 1,
   servers: 1,
@@ -87,9 +85,9 @@ const connectOptionNames: OptionNames<Omit<ConnectOptions, 'onThrottle'>> = {
   connectTimeoutMs: 1,
   requestTimeoutMs: 1,
   waitForBroker: 1,
-  strict: 1,
   signal: 1,
   onStateChange: 1,
+  onThrottle: 1,
 }
 const closeOptionNames: OptionNames<CloseOptions> = { timeoutMs: 1 }
 const codecNames: OptionNames<TopicCodecs<unknown, unknown>> = { value: 1, key: 1 }
@@ -172,7 +170,7 @@ export class Client {
    * await flights.producer().send({ key: 'LH400', value: { from: 'FRA' } })
    */
   topic<Value = unknown, Key = string>(name: string, codecs: TopicCodecs<Value, Key> = {}): TypedTopic<Value, Key> {
-    checkOptions('topic()', codecs, codecNames, this.connection.isStrict)
+    checkOptions('topic()', codecs, codecNames)
     const { value = json<Value>(), key = string as Codec<unknown> as Codec<Key> } = codecs
     return new TypedTopic(this, name, value, key)
   }
@@ -193,10 +191,10 @@ export class Client {
    * await client.stream('jobs/42').append({ step: 'compile' })
    */
   stream<Item = unknown>(path: string, options?: StreamOptions): Stream<Item> {
-    const { server, servers, token, tls, requestTimeoutMs, strict } = this.#options
+    const { server, servers, token, tls, requestTimeoutMs } = this.#options
     this.#streams ??= new StreamClient(
       this.connection.platform,
-      { server, servers, token, tls, requestTimeoutMs, strict },
+      { server, servers, token, tls, requestTimeoutMs },
       () => this.server,
     )
     return this.#streams.stream(path, options)
@@ -218,7 +216,7 @@ export class Client {
   }
 
   private async closeAll(options: CloseOptions): Promise<void> {
-    checkOptions('close()', options, closeOptionNames, this.connection.isStrict)
+    checkOptions('close()', options, closeOptionNames)
     const { timeoutMs = defaultCloseTimeoutMs } = options
     try {
       if (this.loading) await this.loading.catch(() => {})
@@ -271,8 +269,8 @@ addAsyncDispose(Client)
 /** Implements `connect` for each entry point, on the given platform. */
 export async function connectOn(platform: Platform, given: string | ConnectOptions = {}): Promise<Client> {
   const options = typeof given === 'string' ? { server: given } : given
-  checkOptions('connect()', options, connectOptionNames, options?.strict)
-  platform.checkTls?.(options.tls, options.strict)
+  checkOptions('connect()', options, connectOptionNames)
+  platform.checkTls?.(options.tls)
   try {
     return await connectWith(platform, options)
   } catch (error) {
@@ -294,7 +292,6 @@ async function connectWith(platform: Platform, options: ConnectOptions): Promise
       connectTimeoutMs: options.connectTimeoutMs ?? 10_000,
       requestTimeoutMs: options.requestTimeoutMs ?? 30_000,
       waitForBroker: options.waitForBroker,
-      strict: options.strict,
       onStateChange,
     },
     signal,

@@ -50,7 +50,7 @@ function present(bytes: Uint8Array | null): Uint8Array {
  * const flight = json({ validate: (value) => FlightSchema.parse(value) })
  */
 export function json<T = unknown>(options: JsonOptions<T> = {}): Codec<T> {
-  checkOptions('json()', options, { validate: 1 }, false)
+  checkOptions('json()', options, { validate: 1 })
   return jsonWith(defaultFormat(), options)
 }
 

@@ -43,7 +43,6 @@ export interface ConnectionOptions {
   readonly clientName: string
   readonly token: Token | undefined
   readonly connectTimeoutMs: number
-  readonly strict?: boolean | undefined
   /** Whether to keep retrying the first connection, as the client does for later ones. */
   readonly waitForBroker?: boolean | undefined
   /** The connection counts as dead when a request goes unanswered for longer than this. */
@@ -121,8 +120,8 @@ export class Connection {
   private loadingCluster: Promise<void> | undefined
   readonly platform: Platform
   readonly decompress: Decompress
-  /** Whether unknown options are errors. */
-  readonly isStrict: boolean | undefined
+  /** Exposed for lazily loaded modules, because an import would copy this code into each of their bundles. */
+  readonly checkOptions = checkOptions
   /** Private at run time too, because it holds the token and the key, which must stay out of logs. */
   readonly #options: ConnectionOptions
   private readonly session: ClientSession
@@ -143,7 +142,6 @@ export class Connection {
   private constructor(options: ConnectionOptions) {
     this.#options = options
     this.platform = options.platform
-    this.isStrict = options.strict
     this.decompress = decompressWith(options.platform)
     this.servers = new ServerList(options.servers, options.tls !== undefined)
     this.session = new ClientSession(
@@ -295,11 +293,6 @@ export class Connection {
 
   get hello(): HelloResponse | undefined {
     return this.session.hello
-  }
-
-  /** Exposed for lazily loaded modules, because an import would copy this code into each of their bundles. */
-  checkOptions(call: string, options: object, names: object, isStrict = this.isStrict): void {
-    checkOptions(call, options, names, isStrict)
   }
 
   get userCount(): number {
@@ -518,7 +511,7 @@ export class Connection {
 
   /** Sends a request and returns its response. Waits for a connection, and retries where that is safe. */
   async request<Response>(call: Call<Response>, options: CallOptions = {}): Promise<Response> {
-    checkCallOptions(options, this.isStrict)
+    checkCallOptions(options)
     try {
       return await this.requestInTime(call, options.signal)
     } catch (error) {

@@ -52,8 +52,6 @@ export interface ConsumerOptions extends GroupOptions {
    * `skip` continues after them, and `stop` (default) ends the consumer with the error.
    */
   readonly onError?: ((error: StreamBusError, at: FailedAt) => 'stop' | 'skip') | undefined
-  /** If true, an unknown option here or in `run` is an error. Default: as in `connect`. */
-  readonly strict?: boolean | undefined
   /** Ends the consumer at once; the loop or `run` rejects with the signal's reason. */
   readonly signal?: AbortSignal | undefined
 }
@@ -111,7 +109,6 @@ export const consumerOptionNames: OptionNames<ConsumerOptions> = {
   untilEnd: 1,
   whenOutOfRange: 1,
   onError: 1,
-  strict: 1,
   signal: 1,
   group: 1,
   name: 1,
@@ -127,8 +124,8 @@ export const consumerOptionNames: OptionNames<ConsumerOptions> = {
 }
 
 /** Returns the topic names, or an empty list for a pattern. Throws USAGE. The group code checks the group options. */
-export function checkConsumerOptions(options: ConsumerOptions, isStrict: boolean | undefined): readonly string[] {
-  checkOptions('consumer()', options, consumerOptionNames, isStrict)
+export function checkConsumerOptions(options: ConsumerOptions): readonly string[] {
+  checkOptions('consumer()', options, consumerOptionNames)
   const { topic, topics, from = 'earliest', creditBytes = 1 } = options
   checkStartPoint(from)
   if (!Number.isSafeInteger(creditBytes) || creditBytes < 1) {

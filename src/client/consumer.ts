@@ -6,7 +6,7 @@ import { resumeTokenOf } from '#core/client/resume-token.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { addAsyncDispose } from './async-dispose.js'
 import type { BatchReader } from './batch-reader.js'
-import { checkCallOptions, isFirstWarning, report } from './check-options.js'
+import { checkCallOptions } from './check-options.js'
 import type { CallOptions, Connection } from './connection.js'
 import type { ConsumedBatch } from './consumed-batch.js'
 import type { ConsumedRecord } from './consumed-record.js'
@@ -63,7 +63,6 @@ export class Consumer implements AsyncIterable<ConsumedBatch> {
   private readonly client: DeadLetterClient
   private readonly options: ConsumerOptions
   private readonly platform: Platform
-  private readonly isStrict: boolean | undefined
   /** Set if the consumer has a group, a name or a topic pattern. */
   private driver: ConsumerDriver | undefined
   private current: Taken | undefined
@@ -84,8 +83,7 @@ export class Consumer implements AsyncIterable<ConsumedBatch> {
     options: ConsumerOptions,
     onEnd: () => void = () => {},
   ) {
-    this.isStrict = options?.strict ?? connection.isStrict
-    const names = checkConsumerOptions(options, this.isStrict)
+    const names = checkConsumerOptions(options)
     const { group, name, partitions, from = 'earliest', creditBytes = defaultCreditBytes, signal } = options
     const { untilEnd = false, whenOutOfRange = 'fail', onError, filter, decode } = options
     this.topic = names[0] ?? String(options.topics)
@@ -233,9 +231,7 @@ export class Consumer implements AsyncIterable<ConsumedBatch> {
 
   private iterator<Item>(next: () => Promise<IteratorResult<Item, undefined>>): ConsumerIterator<Item> {
     const withMistake = async () => {
-      if (!this.wasRead) throw takenInLoop()
-      this.reportSecondLoop()
-      return ended
+      throw this.wasRead ? secondLoop() : takenInLoop()
     }
     const iterator: ConsumerIterator<Item> = {
       next: this.wasRead || this.options.commit === 'taken' ? withMistake : next,
@@ -246,15 +242,6 @@ export class Consumer implements AsyncIterable<ConsumedBatch> {
       [Symbol.asyncIterator]: () => iterator,
     }
     return iterator
-  }
-
-  private reportSecondLoop(): void {
-    if (!this.isStrict && !isFirstWarning('consumer', 'loop')) return
-    report(
-      'the consumer has ended, so another loop over it gets nothing',
-      'Make a consumer for each loop.',
-      this.isStrict,
-    )
   }
 
   private async end(): Promise<IteratorReturnResult<undefined>> {
@@ -286,14 +273,14 @@ export class Consumer implements AsyncIterable<ConsumedBatch> {
     if (this.running !== undefined) {
       throw new StreamBusError('USAGE', 'run was called before; make a consumer for each run')
     }
-    if (this.wasRead) return this.reportSecondLoop()
+    if (this.wasRead) throw secondLoop()
     let hasEnded = () => {}
     this.running = new Promise((resolve) => {
       hasEnded = resolve
     })
     try {
-      const { feed, client, platform, running: whenEnded, options, isStrict } = this
-      await this.runToEnd(await makeRun({ feed, client, platform, whenEnded, options, isStrict }))
+      const { feed, client, platform, running: whenEnded, options } = this
+      await this.runToEnd(await makeRun({ feed, client, platform, whenEnded, options }))
     } finally {
       if (!this.wasRead) this.running = undefined
       hasEnded()
@@ -429,7 +416,7 @@ export class Consumer implements AsyncIterable<ConsumedBatch> {
 
   /** Asks the broker how many records of each partition you have not received yet. */
   async lag(options: CallOptions = {}, topic?: string): Promise<Record<number, number>> {
-    checkCallOptions(options, this.isStrict)
+    checkCallOptions(options)
     await (options.signal === undefined ? this.feed.started : orAborted(this.feed.started, options.signal))
     const lags = await Promise.all(
       this.feed
@@ -469,3 +456,9 @@ export class Consumer implements AsyncIterable<ConsumedBatch> {
   }
 }
 addAsyncDispose(Consumer)
+
+function secondLoop(): StreamBusError {
+  return new StreamBusError('USAGE', 'the consumer has ended, so another loop over it gets nothing', {
+    remedy: 'Make a consumer for each loop.',
+  })
+}

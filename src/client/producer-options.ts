@@ -8,6 +8,7 @@ import { type CodecName, codecNames } from '#core/storage/log/record-batch.js'
 import type { SenderOptions } from './batch-sender.js'
 import { checkOptions, type OptionNames } from './check-options.js'
 import { compressWith } from './compression.js'
+import type { ConsumedRecord } from './consumed-record.js'
 import type { Platform } from './platform/platform.js'
 import type { BytesLike, Headers } from './text-bytes.js'
 
@@ -83,8 +84,6 @@ export interface ProducerOptions {
   readonly transactionalId?: string | undefined
   /** The broker aborts a transaction that stays open longer than this. Readers wait until then. Default 30,000. */
   readonly transactionTimeoutMs?: number | undefined
-  /** If true, an unknown option or record field is an error. Default: as in `connect`. */
-  readonly strict?: boolean | undefined
 }
 
 /** The result of a batch. */
@@ -125,19 +124,27 @@ const producerOptionNames: OptionNames<ProducerOptions> = {
   onRetry: 1,
   transactionalId: 1,
   transactionTimeoutMs: 1,
-  strict: 1,
 }
 const typedRecordNames = { key: 1, value: 1, headers: 1, partition: 1, timestampMs: 1 } as const
 const recordNames: OptionNames<ProducerRecord> = { topic: 1, ...typedRecordNames }
+const receivedNames = { ...recordNames, offset: 1, nextOffset: 1, record: 1, id: 1 }
 
-/** Reports the unknown fields of a record. */
-export function checkRecordNames(record: ProducerRecord, isStrict: boolean | undefined): void {
-  if (hasUnknownField(record)) checkOptions('a record', record, recordNames, isStrict)
+/** Throws USAGE if the record has an unknown field. */
+export function checkRecordNames(record: ProducerRecord): void {
+  if (hasUnknownField(record)) checkNames('a record', record, recordNames)
 }
 
-/** Reports the unknown fields of a typed topic's record, which has no `topic` field. */
-export function checkTypedRecordNames(record: object, isStrict: boolean | undefined): void {
-  if (hasUnknownField(record) || 'topic' in record) checkOptions('a typed record', record, typedRecordNames, isStrict)
+/** The same for a typed topic's record, which has no `topic` field. */
+export function checkTypedRecordNames(record: object): void {
+  if (hasUnknownField(record) || 'topic' in record) checkNames('a typed record', record, typedRecordNames)
+}
+
+/** A record or job that the program has received may be passed on, with the fields that say where it came from. */
+function checkNames(call: string, record: object, names: object): void {
+  const { offset, timestampMs, copy } = record as Partial<ConsumedRecord>
+  if (offset === undefined || timestampMs === undefined) checkOptions(call, record, names)
+  // A ConsumedRecord has private fields. Its spread has them too, but lacks the key, the headers and `copy`.
+  else if (typeof copy !== 'function') checkOptions(call, record, receivedNames)
 }
 
 /**
@@ -156,12 +163,8 @@ const KiB = 1024
 export const MiB = 1024 * KiB
 
 /** Throws USAGE, INVALID_REQUIRED_ACKS, or UNSUPPORTED_COMPRESSION_TYPE naming the package that is missing. */
-export function senderOptionsOf(
-  options: ProducerOptions,
-  platform: Platform,
-  isStrict: boolean | undefined,
-): SenderOptions {
-  checkOptions('producer()', options, producerOptionNames, isStrict)
+export function senderOptionsOf(options: ProducerOptions, platform: Platform): SenderOptions {
+  checkOptions('producer()', options, producerOptionNames)
   const acks = options.acks ?? -1
   if (acks !== -1 && acks !== 0 && acks !== 1) {
     throw new StreamBusError('INVALID_REQUIRED_ACKS', `acks is ${String(acks)}; expected -1 (all), 0 or 1`)

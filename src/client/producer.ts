@@ -81,8 +81,6 @@ let idleEncoder: RecordEncoder | undefined
 
 /** Sends records to any topic. Get one from `client.producer()`, and close it when you are done. */
 export class Producer {
-  /** @internal */
-  readonly isStrict: boolean | undefined
   private readonly connection: Connection
   private readonly known: Topics
   /** @internal */
@@ -119,8 +117,7 @@ export class Producer {
     this.connection = connection
     this.known = known
     this.onEnd = onEnd
-    this.isStrict = options?.strict ?? connection.isStrict
-    const senderOptions = senderOptionsOf(options, connection.platform, this.isStrict)
+    const senderOptions = senderOptionsOf(options, connection.platform)
     senderOptions.identify = identify
     this.batchBytes = senderOptions.partition.batchBytes
     this.deliveryTimeoutMs = senderOptions.partition.deliveryTimeoutMs
@@ -199,7 +196,7 @@ export class Producer {
   }
 
   private async sendWith(record: ProducerRecord, options: CallOptions): Promise<RecordMetadata> {
-    checkCallOptions(options, this.isStrict)
+    checkCallOptions(options)
     const { signal } = options
     return signal === undefined ? this.sendOne(record) : orAborted(this.sendOne(record), signal)
   }
@@ -220,8 +217,10 @@ export class Producer {
    * await producer.sendBatch([{ topic: 'orders', value: 'a pear' }, { topic: 'orders', value: 'a plum' }])
    */
   async sendBatch(records: Iterable<ProducerRecord>, options: CallOptions = {}): Promise<RecordMetadata[]> {
-    checkCallOptions(options, this.isStrict)
+    checkCallOptions(options)
     const { signal } = options
+    // Any other iterable can be read only once, so there an unknown field fails its own record.
+    if (Array.isArray(records)) for (const record of records) checkRecordNames(record)
     const group = new SendGroup()
     for (const record of records) {
       if (!this.hasBufferSpace()) await this.ready({ signal })
@@ -279,7 +278,7 @@ export class Producer {
 
   /** Resolves when the buffer has space for more records. */
   ready(options?: CallOptions): Promise<void> {
-    checkCallOptions(options, this.isStrict)
+    checkCallOptions(options)
     if (this.hasBufferSpace()) return Promise.resolve()
     return abortable((waiter) => {
       this.readyWaiters.add(waiter)
@@ -299,7 +298,7 @@ export class Producer {
    * reported.
    */
   async flush(options: CallOptions = {}): Promise<void> {
-    checkCallOptions(options, this.isStrict)
+    checkCallOptions(options)
     while (!this.isAllDone()) {
       this.sender.sealAll()
       await abortable((waiter) => {
@@ -338,6 +337,7 @@ export class Producer {
 
   /** Flushes and closes. Records that are still unacknowledged when `signal` fires fail. */
   async close(options: CallOptions = {}): Promise<void> {
+    checkCallOptions(options)
     if (this.refusal !== undefined) return this.flush()
     if (this.isClosed) return
     try {
@@ -396,7 +396,7 @@ export class Producer {
   }
 
   private checkedAndTraced(record: ProducerRecord): TracedRecord {
-    checkRecordNames(record, this.isStrict)
+    checkRecordNames(record)
     if (this.tracing === undefined) return record
     return (this.connection.platform.withSendSpan ?? withTraceHeaders)(record, this.tracing)
   }

@@ -49,7 +49,8 @@ export function checkStartPoint(from: StartPoint, nowMs = Date.now()): Kind {
   }
   if (typeof from === 'string') return { kind: 'time', timestampMs: timeOfText(from, nowMs) }
   if (from instanceof Date) return { kind: 'time', timestampMs: timestamp(from.getTime()) }
-  if (typeof from === 'object' && from !== null) {
+  // A second field would be ignored, such as a `dryRun` that belongs in the options.
+  if (Object.values(from ?? {}).filter((value) => value !== undefined).length === 1) {
     if ('timestampMs' in from) return { kind: 'time', timestampMs: timestamp(from.timestampMs) }
     if ('token' in from && typeof from.token === 'string') return { kind: 'token', token: from.token }
     if ('last' in from) return { kind: 'last', count: wholeNumber('last', from.last) }

@@ -29,8 +29,6 @@ export interface StreamClientOptions {
   readonly workerUrl?: string | undefined
   /** How long a call keeps trying. Default 30,000. Readers that follow a stream never give up. */
   readonly requestTimeoutMs?: number | undefined
-  /** If true, an unknown option is an error. Default false: each gets one warning. */
-  readonly strict?: boolean | undefined
   /** Called with the transport whenever it changes, and with `lost` and the reason while requests fail. */
   readonly onStateChange?: ((state: StreamTransport | 'lost', error?: StreamBusError) => void) | undefined
 }

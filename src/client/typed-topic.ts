@@ -98,15 +98,14 @@ export class TypedTopic<Value, Key> {
 
   /** Creates a producer for this topic. The options are those of `client.producer`. */
   producer(options: ProducerOptions = {}): TypedProducer<Value, Key> {
-    const producer = this.client.producer(options)
-    return new TypedProducer(producer, (record) => this.encodeChecked(record, producer.isStrict))
+    return new TypedProducer(this.client.producer(options), (record) => this.encode(record))
   }
 
   /** Creates a consumer of this topic, which starts to read at once. */
   consumer(options: TypedConsumerOptions = {}): TypedConsumer<Value, Key> {
     const { onDecodeError, ...rest } = options
     const { topic: _topic, topics: _topics, ...names } = { ...consumerOptionNames, onDecodeError: 1 }
-    checkOptions('consumer()', rest, names, rest.strict ?? this.client.connection.isStrict)
+    checkOptions('consumer()', rest, names)
     const consumer = this.client.consumer({ ...rest, topic: this.name, topics: undefined })
     return new TypedConsumer(consumer, this, onDecodeError)
   }
@@ -143,13 +142,9 @@ export class TypedTopic<Value, Key> {
 
   /** Encodes a record for a transaction or a plain producer. Throws INVALID_RECORD. */
   encode(record: TypedProducerRecord<Value, Key>): ProducerRecord {
-    return this.encodeChecked(record, this.client.connection.isStrict)
-  }
-
-  private encodeChecked(record: TypedProducerRecord<Value, Key>, isStrict: boolean | undefined): ProducerRecord {
+    checkTypedRecordNames(record)
     const key = this.encodeOne('key', this.codecs.key, record.key ?? null)
     const value = this.encodeOne('value', this.codecs.value, record.value)
-    checkTypedRecordNames(record, isStrict)
     const { headers, partition, timestampMs } = record
     return { topic: this.name, key, value, headers, partition, timestampMs }
   }

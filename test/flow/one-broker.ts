@@ -32,7 +32,7 @@ export class OneBroker {
     beforeEach(async () => {
       const small = { shards: 1, pinShards: false, compactionCheckIntervalMs: 20, log: silentLog }
       this.broker = await startBroker({ temporary: true, port: 0, ...small })
-      this.client = await connect({ server: this.broker.url, strict: true })
+      this.client = await connect({ server: this.broker.url })
       this.warnings = []
     })
     afterEach(async () => {

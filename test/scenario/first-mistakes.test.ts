@@ -17,7 +17,7 @@ describe('first mistakes', () => {
   before(async () => {
     broker = await startBroker({ temporary: true, port: 0, logLevel: 'silent' })
     server = `127.0.0.1:${broker.port}`
-    client = await connect(server, { strict: true })
+    client = await connect(server)
     await client.admin().createTopic({ name: 'small' })
   })
   after(async () => {

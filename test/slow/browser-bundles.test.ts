@@ -16,7 +16,7 @@ const program = `
   import WebSocket from 'ws'
   globalThis.WebSocket = WebSocket
   const [bundle, server, topic] = process.argv.slice(1)
-  const client = await (await import(bundle)).connect({ server, strict: true })
+  const client = await (await import(bundle)).connect({ server })
   const seen = []
   await client.admin().createTopic({ name: topic, configs: { 'key.index': 'latest' } })
   await client.producer({ compression: 'gzip' }).send({ topic, key: 'a', value: '1' })

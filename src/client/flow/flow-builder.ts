@@ -42,7 +42,7 @@ export abstract class FlowBuilder {
     topic: FlowTopic<Value, Key>,
     options: SourceOptions<Value> = {},
   ): Node {
-    checkOptions('from()', options, { time: 1 }, true)
+    checkOptions('from()', options, { time: 1 })
     if (options.time !== undefined) checkFunction('time of from()', options.time)
     return this.graph.addSource({ ...codedTopic(topic), kind, time: options.time })
   }

@@ -119,7 +119,7 @@ export class FlowStream<Value, Key = string> {
     const { graph } = this
     const topic = graph.topicOf(name)
     checkFunction('keyBy()', keyOf)
-    checkOptions('keyBy()', options, { partitions: 1 }, true)
+    checkOptions('keyBy()', options, { partitions: 1 })
     this.followedBy({ kind: 'keyBy' }, keyByStep(name, topic, keyOf))
     return new FlowStream(graph, graph.addSource({ ...codedTopic(topic), ...options, kind: 'rekeyed' }))
   }
@@ -161,7 +161,7 @@ export class FlowStream<Value, Key = string> {
 
   /** Divides the records of each key into windows of a fixed size. */
   window(options: WindowOptions<Value>): FlowWindows<Value> {
-    checkOptions('window()', options, { size: 1, every: 1, grace: 1, late: 1 }, true)
+    checkOptions('window()', options, { size: 1, every: 1, grace: 1, late: 1 })
     const sizeMs = durationMs('size', options?.size, 1)
     const everyMs = durationMs('every', options.every ?? sizeMs, Math.ceil(sizeMs / maxWindowsPerRecord))
     if (everyMs > sizeMs) throw usage(`every is ${options.every}, more than the size`, 'Use at most the size.')
@@ -173,7 +173,7 @@ export class FlowStream<Value, Key = string> {
 
   /** Divides the records of each key into sessions, which end at a pause. */
   sessions(options: SessionOptions<Value>): FlowSessions<Value> {
-    checkOptions('sessions()', options, { gap: 1, grace: 1, late: 1 }, true)
+    checkOptions('sessions()', options, { gap: 1, grace: 1, late: 1 })
     const plan = { gapMs: durationMs('gap', options?.gap, 1), lateness: latenessOf(this.graph, options) }
     const aggregate: FlowSessions<Value>['aggregate'] = (name, initial, add, merge) => {
       checkFunction('merge of aggregate()', merge)
@@ -226,7 +226,7 @@ export class FlowStream<Value, Key = string> {
     topic: FlowTopic<Value, Key> | Pick<TypedTopic<Value, Key>, 'name' | 'encode'>,
     options: SinkOptions<Value> = {},
   ): void {
-    checkOptions('to()', options, { headers: 1 }, true)
+    checkOptions('to()', options, { headers: 1 })
     if (options.headers !== undefined) checkFunction('headers of to()', options.headers)
     // The second form admits a typed topic of a wider type.
     const sink = this.graph.addSink(topic as FlowTopic<Value, Key>)
@@ -249,7 +249,7 @@ export class FlowStream<Value, Key = string> {
     join: Join,
   ): FlowStream<Next> {
     const topic = this.graph.topicOf(name)
-    checkOptions('joinStream()', options, { within: 1, grace: 1, late: 1 }, true)
+    checkOptions('joinStream()', options, { within: 1, grace: 1, late: 1 })
     checkFunction('joinStream()', join.combine)
     const withinMs = durationMs('within', options?.within)
     const step = streamJoinStep(name, topic, withinMs, latenessOf(this.graph, options), join)

@@ -47,7 +47,7 @@ export class Flow extends FlowBuilder {
 
   /** Creates the flow's own topics, and processes records until the flow or its client is closed. */
   async run(options: FlowRunOptions = {}): Promise<void> {
-    checkOptions('run()', options, runNames, true)
+    checkOptions('run()', options, runNames)
     if (this.ended !== undefined) throw usage('run was called before', 'Make a flow for each run.')
     const { platform } = this.client.connection
     const forget = (options.endOnSignal ?? true) ? platform.onStopSignal?.(() => this.close()) : undefined

@@ -50,7 +50,7 @@ export function codedTopic<Value, Key>(topic: FlowTopic<Value, Key>): CodedTopic
     throw usage('a topic of the flow has no name', 'Give a name, or the result of client.topic().')
   }
   if ('codecs' in given) return { name: given.name, ...given.codecs }
-  checkOptions('a topic', given, { name: 1, key: 1, value: 1 }, true)
+  checkOptions('a topic', given, { name: 1, key: 1, value: 1 })
   return {
     name: given.name,
     key: nullable<unknown>(given.key ?? string),
@@ -70,7 +70,7 @@ export class Graph {
 
   constructor(name: string, options: FlowOptions) {
     checkName('a flow', name, /^[a-z\d][\w.-]{0,99}$/i)
-    checkOptions('flow()', options, { deadLetters: 1, idle: 1 }, true)
+    checkOptions('flow()', options, { deadLetters: 1, idle: 1 })
     const { deadLetters, idle = '30s' } = options
     this.name = name
     this.deadLetters = deadLetters === undefined ? undefined : codedTopic(deadLetters).name

@@ -51,7 +51,7 @@ export class FlowTest {
 
   /** Sends a record to a topic that the flow reads. */
   send<Value, Key = string>(topic: FlowTopic<Value, Key>, record: TestRecord<Value, Key>): void {
-    checkOptions('send()', record, { key: 1, value: 1, timestampMs: 1, headers: 1 }, true)
+    checkOptions('send()', record, { key: 1, value: 1, timestampMs: 1, headers: 1 })
     const source = named(this.graph.sources, codedTopic(topic).name, 'reads no topic')
     const codecs = typeof topic === 'string' ? source : codedTopic(topic)
     const timestampMs = checkedTime('timestampMs', record.timestampMs ?? this.nowMs)

@@ -17,6 +17,7 @@ export const foreignOptions: Readonly<Record<string, Readonly<Record<string, str
     clientId: 'Use clientName.',
     ssl: 'Use tls: {}, or an address wss://HOST:PORT.',
     sasl: 'Use token.',
+    strict: 'Leave it out: an unknown option is always an error.',
     retry: 'Leave it out: the client reconnects by itself.',
   },
   'producer()': {
@@ -26,6 +27,8 @@ export const foreignOptions: Readonly<Record<string, Readonly<Record<string, str
   },
   'a record': {
     messages: 'send() takes one record, { topic, key, value }; sendBatch() takes many.',
+    origin:
+      'A spread of a consumed record lacks its key, value and headers. Pass the record itself, or name its fields.',
     timestamp: 'Use timestampMs.',
     acks: 'Use client.producer({ acks }).',
     compression: 'Use client.producer({ compression }).',

@@ -110,8 +110,8 @@ export class NodeSocket implements Socket {
 
 const tlsOptionNames: OptionNames<TlsOptions> = { ca: 1, cert: 1, key: 1, serverName: 1, rejectUnauthorized: 1 }
 
-export function checkTls(tls: TlsOptions | undefined, isStrict: boolean | undefined): void {
-  checkOptions('tls', tls, tlsOptionNames, isStrict)
+export function checkTls(tls: TlsOptions | undefined): void {
+  checkOptions('tls', tls, tlsOptionNames)
 }
 
 /** What ws hands to tls.connect. */

@@ -5,7 +5,6 @@
 import type { ByteReader } from '#core/base/bytes/byte-reader.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { Api, readThrottledPush } from '#core/wire/protocol/codecs.generated.js'
-import { isFirstWarning, report } from '../check-options.js'
 import { type Client, connectOn, type ConnectOptions } from '../client.js'
 import { nodePlatform } from './node-platform.js'
 import { NodeSocket } from './node-socket.js'
@@ -13,25 +12,23 @@ import type { Platform } from './platform.js'
 
 /** The broker repeats its notice every second, so a longer gap wasn't spent waiting for the quota. */
 const maxGapMs = 3000
+const warnedQuotas = new Set<string>()
 
 export async function connectWithThrottling(given: ConnectOptions | undefined): Promise<Client> {
-  const { onThrottle, ...rest } = given ?? {}
+  const onThrottle = given?.onThrottle ?? warnOnce
   let producers: Client['producers'] = new Set()
   let noticedMs = Number.NEGATIVE_INFINITY
   const pushed = (api: number, body: ByteReader): void => {
     if (api !== Api.Throttled) return
     const { quota, message } = readThrottledPush(body)
     // An error from the program's callback must not end the connection.
-    queueMicrotask(() => (onThrottle ?? warnOnce)(message, quota))
+    queueMicrotask(() => onThrottle(message, quota))
     if (quota === 'consumer_byte_rate') return
     const gapMs = Date.now() - noticedMs
     noticedMs = Date.now()
     if (gapMs <= maxGapMs) extendDeadlines(producers, gapMs)
   }
-  const client = await connectOn(
-    { ...nodePlatform, ...trackedSockets(), pushed },
-    given && Object.hasOwn(given, 'onThrottle') ? rest : given,
-  )
+  const client = await connectOn({ ...nodePlatform, ...trackedSockets(), pushed }, given)
   producers = client.producers
   return client
 }
@@ -57,7 +54,8 @@ function trackedSockets(): Pick<Platform, 'openSocket' | 'closeWhenRead'> {
 }
 
 function warnOnce(message: string, quota: string): void {
-  if (isFirstWarning('quota', quota)) report(message, 'The broker slows it down.', false)
+  if (!warnedQuotas.has(quota)) console.warn(`streambus: ${message}. The broker slows it down.`)
+  warnedQuotas.add(quota)
 }
 
 /** A low quota needs longer than the default timeout for a full buffer. A timeout that the program chose stays. */

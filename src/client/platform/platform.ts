@@ -25,8 +25,8 @@ export interface Platform {
   openSocket(request: SocketRequest, listener: SocketListener): Socket
   /** Absent where the broker's offers of produce sockets are ignored. */
   produceSockets?(home: ProduceSocketHome): ProduceSockets
-  /** Reports unknown options of TLS, as `checkOptions` does. */
-  checkTls?(tls: TlsOptions | undefined, isStrict: boolean | undefined): void
+  /** Refuses unknown options of TLS, as `checkOptions` does. */
+  checkTls?(tls: TlsOptions | undefined): void
   /** What an error of the socket means. */
   causeOf(error: Error, isSecure: boolean): ConnectionCause
   /** Calls back after the events of this event-loop turn have been handled. */

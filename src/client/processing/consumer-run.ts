@@ -48,7 +48,6 @@ export interface RunConsumer {
   readonly client: DeadLetterClient
   readonly options: ConsumerOptions
   readonly platform: Platform
-  readonly isStrict: boolean | undefined
   /** Resolves when the run is over and the group has been notified. */
   readonly whenEnded: Promise<void>
 }
@@ -74,7 +73,7 @@ export class ConsumerRun {
 
   /** Throws USAGE. */
   constructor(consumer: RunConsumer, options: RunOptions) {
-    checkRunOptions(options, consumer.isStrict)
+    checkRunOptions(options)
     const { eachRecord, eachBatch, retry, deadLetters, orderBy } = options
     if (deadLetters !== undefined) checkDeadLetterTopic(deadLetters, consumer.options)
     const group = consumer.options.group ?? consumer.options.name

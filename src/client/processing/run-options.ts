@@ -98,9 +98,9 @@ const retryNames: OptionNames<RetryOptions> = { attempts: 1, backoff: 1 }
 const once: RetryPlan = { attempts: 1, backoff: { firstMs: 0, maxMs: 0 } }
 
 /** Throws USAGE. */
-export function checkRunOptions(options: RunOptions, isStrict: boolean | undefined): void {
-  checkOptions('run()', options, runOptionNames, isStrict)
-  if (options.retry !== false) checkOptions('retry', options.retry, retryNames, isStrict)
+export function checkRunOptions(options: RunOptions): void {
+  checkOptions('run()', options, runOptionNames)
+  if (options.retry !== false) checkOptions('retry', options.retry, retryNames)
   const { eachRecord, eachBatch, orderBy = 'partition' } = options
   if ((eachRecord === undefined) === (eachBatch === undefined)) {
     throw new StreamBusError('USAGE', 'run() needs one of eachRecord and eachBatch', {

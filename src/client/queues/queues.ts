@@ -7,7 +7,7 @@ import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { delayHeader } from '#core/storage/log/delayed-record.js'
 import type { ConfigEntry } from '#core/wire/protocol/codecs.generated.js'
 import type { JobExplanation, OpenedQueue, QueueDescription } from '#core/wire/protocol/queue-documents.js'
-import { checkOptions, type OptionNames, report } from '../check-options.js'
+import type { OptionNames } from '../check-options.js'
 import type { Client } from '../client.js'
 import type { CallOptions } from '../connection.js'
 import { sendBack } from '../processing/dead-letter-reader.js'
@@ -35,6 +35,7 @@ const queueNames: OptionNames<QueueOptions<unknown, unknown>> = { topic: 1, part
 const addNames: OptionNames<AddOptions<unknown>> = { key: 1, delay: 1, at: 1, headers: 1, signal: 1 }
 const redriveNames: OptionNames<RedriveOptions> = { filter: 1, toTopic: 1, signal: 1 }
 const noName = 'Use add(value, options). Jobs have no name; put it into the value or a header.'
+const deadLetterSetting = 'errors.deadletterqueue.topic.name'
 /** A due job is read with its batch, long after its neighbours. */
 const delayedBatchBytes = 16 * 1024
 
@@ -84,8 +85,7 @@ export class OpenQueue<Value, Key> {
     const { client, producers } = this
     // A third argument reveals BullMQ's add(name, data, options).
     if (argumentCount > 2) throw new StreamBusError('USAGE', 'add() got three arguments', { remedy: noName })
-    // Always strict, because after add(name, data) a warning would leave a job without its data.
-    checkOptions('add(value, options)', options, addNames, true)
+    client.connection.checkOptions('add(value, options)', options, addNames)
     const { signal } = options
     const nowMs = Date.now()
     const delayMs = delayOf(options, nowMs)
@@ -127,7 +127,7 @@ export class OpenQueue<Value, Key> {
     let worker: Worker<Value, Key> | undefined
     const run = async (): Promise<void> => {
       const requests = new RetryingRequests(withQueues(connection), ({ message }) =>
-        report(message, 'Still trying.', false),
+        console.warn(`streambus: ${message}. Still trying.`),
       )
       const opened = await requests
         .ask(() => this.openCall(true, plan.settings), ending.signal)
@@ -164,15 +164,16 @@ export class OpenQueue<Value, Key> {
     }
   }
 
-  /** A worker that relies on order must not run without it. Other settings only change when jobs are retried. */
+  /** A worker must not run without the order or the dead letters that it relies on. Other settings lose no job. */
   private checkRefused({ refused, settings }: OpenedQueue): void {
     if (refused.length === 0) return
     const kept = refused.map((name) => `${name}=${settings[name]}`).join(', ')
     const message = `queue ${this.name.group} keeps ${kept}, because a change needs alterConfigs on its group`
     const remedy = "Ask the broker's operator to run `streambus queue set`, or leave these options out."
     const lacksOrder = refused.includes('queue.order') && settings['queue.order'] === 'none'
-    if (lacksOrder) throw new StreamBusError('GROUP_AUTHORIZATION_FAILED', message, { remedy })
-    report(message, remedy, this.client.connection.isStrict)
+    const lacksLetters = refused.includes(deadLetterSetting) && settings[deadLetterSetting] === ''
+    if (lacksOrder || lacksLetters) throw new StreamBusError('GROUP_AUTHORIZATION_FAILED', message, { remedy })
+    console.warn(`streambus: ${message}. ${remedy}`)
   }
 
   why(id: string, options: CallOptions | undefined): Promise<JobExplanation> {

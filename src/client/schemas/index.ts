@@ -21,7 +21,7 @@ export type * from './schema-types.js'
  * is a `bigint`, and such a decimal an `ExactNumber`. What JSON lacks is refused, such as a `Set`, bytes or NaN.
  */
 export function exactJson<T = unknown>(options: JsonOptions<T> = {}): Codec<T> {
-  checkOptions('exactJson()', options, { validate: 1 }, true)
+  checkOptions('exactJson()', options, { validate: 1 })
   return jsonWith(exactFormat, options)
 }
 
@@ -47,22 +47,22 @@ export function schemaRegistry(source: Client | RegistryOptions): SchemaRegistry
   const locate = typeof source === 'object' && 'connection' in source ? registryOfClient(source) : atUrl(source)
   return {
     async avro(options = {}) {
-      checkOptions('avro()', options, { ...optionNames, references: 1, bytesHaveLength: 1 }, true)
+      checkOptions('avro()', options, { ...optionNames, references: 1, bytesHaveLength: 1 })
       return await avroCodec(locate, options)
     },
     async json(options = {}) {
-      checkOptions('json()', options, { ...optionNames, references: 1 }, true)
+      checkOptions('json()', options, { ...optionNames, references: 1 })
       return await jsonCodec(locate, options)
     },
     async protobuf(options) {
-      checkOptions('protobuf()', options, optionNames, true)
+      checkOptions('protobuf()', options, optionNames)
       return await protobufCodec(locate, options)
     },
   }
 }
 
 function atUrl(options: RegistryOptions): Locate {
-  checkOptions('schemaRegistry()', options, { url: 1, token: 1, headers: 1, tls: 1, timeoutMs: 1 }, true)
+  checkOptions('schemaRegistry()', options, { url: 1, token: 1, headers: 1, tls: 1, timeoutMs: 1 })
   // The message leaves the URL out, because it may hold a password.
   if (!/^https?:\/\/[^@?#\s]+$/.test(options?.url)) {
     throw usage('schemaRegistry() needs a client, or an HTTP url without a password', 'Put that into token or headers.')

@@ -23,8 +23,6 @@ export interface StreamProducer {
 
 /** Everything needed to reach one stream. */
 export interface Endpoint {
-  /** Whether unknown options are errors. */
-  readonly isStrict?: boolean | undefined
   /** Passed in rather than imported, because pages have already loaded them. */
   readonly checks: Pick<typeof checks, 'checkOptions' | 'checkCallOptions'>
   readonly platform: Pick<Platform, 'prepare' | 'causeOf'>

@@ -34,7 +34,7 @@ export class StreamHandle<Item> {
   }
 
   create(options: CreateStreamOptions = {}): Promise<StreamInfo> {
-    this.endpoint.checks.checkOptions('create()', options, createNames, this.endpoint.isStrict)
+    this.endpoint.checks.checkOptions('create()', options, createNames)
     const { ttlSeconds, signal } = options
     const ttl = ttlSeconds === undefined ? {} : { 'stream-ttl': String(Number(ttlSeconds)) }
     return this.write({ method: 'PUT', headers: { 'content-type': this.contentType, ...ttl } }, { signal })
@@ -50,7 +50,7 @@ export class StreamHandle<Item> {
   }
 
   pipeFrom(source: Source, options: PipeOptions = {}): Promise<'finished' | 'stopped'> {
-    this.endpoint.checks.checkOptions('pipeFrom()', options, pipeNames, this.endpoint.isStrict)
+    this.endpoint.checks.checkOptions('pipeFrom()', options, pipeNames)
     const { keepOpen, signal } = options
     const finish = () => (keepOpen ? undefined : this.close({ signal }))
     return this.track(
@@ -67,7 +67,7 @@ export class StreamHandle<Item> {
   }
 
   async *chunks(options: ReadStreamOptions = {}): AsyncGenerator<StreamChunk<Item>, void, undefined> {
-    this.endpoint.checks.checkOptions('read()', options, readNames, this.endpoint.isStrict)
+    this.endpoint.checks.checkOptions('read()', options, readNames)
     const { closing } = this.endpoint
     closing.throwIfAborted()
     const scope = new Scope(options.signal, closing)
@@ -128,7 +128,7 @@ export class StreamHandle<Item> {
   }
 
   private async ask(request: StreamRequest, options: CallOptions): Promise<StreamInfo> {
-    this.endpoint.checks.checkCallOptions(options, this.endpoint.isStrict)
+    this.endpoint.checks.checkCallOptions(options)
     return infoOf((await new Attempts(this.endpoint, options.signal).complete(request)).headers)
   }
 }

@@ -27,7 +27,6 @@ const clientNames: OptionNames<StreamClientOptions> = {
   transport: 1,
   workerUrl: 1,
   requestTimeoutMs: 1,
-  strict: 1,
   onStateChange: 1,
 }
 const streamNames: OptionNames<StreamOptions> = { topic: 1, contentType: 1, token: 1 }
@@ -50,8 +49,8 @@ export class Streams {
     knownServer?: () => string,
   ) {
     const options = typeof given === 'string' ? { server: given } : given
-    checks.checkOptions('streamClient()', options, clientNames, options?.strict)
-    platform.checkTls?.(options.tls, options.strict)
+    checks.checkOptions('streamClient()', options, clientNames)
+    platform.checkTls?.(options.tls)
     this.#token = options.token
     const brokers = new Brokers(options, knownServer)
     const carrier = carrierFor(platform, options)
@@ -59,7 +58,6 @@ export class Streams {
     this.shared = {
       platform,
       checks,
-      isStrict: options.strict,
       brokers,
       carrier,
       watch: new BrokerWatch(brokers, carrier, newCarrier),
@@ -74,7 +72,7 @@ export class Streams {
   }
 
   open<Item>(path: string, options: StreamOptions): StreamHandle<Item> {
-    this.shared.checks.checkOptions('stream()', options, streamNames, this.shared.isStrict)
+    this.shared.checks.checkOptions('stream()', options, streamNames)
     const { topic, contentType = 'application/json', token = this.#token } = options
     if (!/^[ -~]{1,256}$/.test(contentType)) throw new StreamBusError('USAGE', `"${contentType}" is not a content type`)
     const root = topic === undefined ? '/v1' : `/v1/topics/${encoded(topic)}`
@@ -107,7 +105,7 @@ export class Streams {
   }
 
   async close(options: { readonly timeoutMs?: number | undefined }): Promise<void> {
-    this.shared.checks.checkOptions('close()', options, { timeoutMs: 1 }, this.shared.isStrict)
+    this.shared.checks.checkOptions('close()', options, { timeoutMs: 1 })
     const { timeoutMs = 5000 } = options
     const error = new StreamBusError('NETWORK_EXCEPTION', 'the client is closed', {
       remedy: 'Create a new client.',

@@ -88,7 +88,7 @@ export class Transactions {
   }
 
   transform(consumer: Consumer, eachRecord: EachRecord, options: TransformOptions = {}): Promise<void> {
-    this.connection.checkOptions('transform()', options, { endOnSignal: 1, deadLetters: 1 }, this.options.strict)
+    this.connection.checkOptions('transform()', options, { endOnSignal: 1, deadLetters: 1 })
     this.transformCount++
     return transform(this, consumer, eachRecord, options).finally(() => this.transformCount--)
   }

@@ -17,7 +17,6 @@ import {
 } from '#src/client/index.js'
 import { FakeBroker } from '../../support/fake-broker.js'
 import { seedOfRun } from '../../../bench/support/random.js'
-import { warningsOf } from '../../support/warnings.js'
 
 async function failureOf(promise: Promise<unknown>): Promise<Error> {
   try {
@@ -478,22 +477,9 @@ describe('consumer', () => {
       expect(seen).to.deep.equal([0, 1, 2, 3])
     })
 
-    it('gives a second loop nothing, and one warning', async () => {
+    it('is an error for a second loop, and not for one that was begun before', async () => {
       await fill(1, 4)
       const consumer = consumerOf()
-      for await (const _ of consumer.records());
-      const warnings = await warningsOf(async () => {
-        for await (const _ of consumer.records()) expect.fail('a record')
-        for await (const _ of consumer) expect.fail('a batch')
-        await consumer.run({ eachRecord: () => expect.fail('a record') })
-      })
-      expect(warnings).to.have.length(1)
-      expect(warnings[0]).to.include('the consumer has ended')
-    })
-
-    it('is an error for a second loop with strict, and not for one that was begun before', async () => {
-      await fill(1, 4)
-      const consumer = consumerOf({ strict: true })
       const early = consumer.records()
       for await (const _ of consumer.records());
       expect(await early.next()).to.deep.equal({ done: true, value: undefined })
@@ -501,7 +487,7 @@ describe('consumer', () => {
         expect((await failureOf(second.next())).message).to.include('the consumer has ended')
       }
       expect((await failureOf(consumer.run({ eachRecord: () => {} }))).message).to.include('the consumer has ended')
-      const ran = consumerOf({ strict: true })
+      const ran = consumerOf()
       await ran.run({ eachRecord: () => {} })
       expect((await failureOf(ran.records().next())).message).to.include('the consumer has ended')
       const closed = consumerOf()

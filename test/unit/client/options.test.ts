@@ -7,10 +7,8 @@ import { inspect } from 'node:util'
 import { expect } from 'chai'
 import type { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { topicConfigRows } from '#core/base/config/topic-config.js'
-import { checkOptions } from '#src/client/check-options.js'
-import { type Client, connect, type TopicConfigs } from '#src/client/index.js'
+import { type Client, connect, json, type TopicConfigs } from '#src/client/index.js'
 import { FakeBroker } from '../../support/fake-broker.js'
-import { warningsOf } from '../../support/warnings.js'
 
 async function failureOf(call: () => unknown): Promise<StreamBusError> {
   try {
@@ -27,7 +25,7 @@ describe('options of the client', () => {
 
   before(async () => {
     broker = await FakeBroker.start()
-    client = await connect({ server: broker.address, strict: true })
+    client = await connect({ server: broker.address })
   })
 
   beforeEach(() => {
@@ -47,9 +45,9 @@ describe('options of the client', () => {
   /** JavaScript programs have no compiler that refuses them. */
   const anything = (value: unknown) => value as never
   const calls: readonly (readonly [unknown, string, () => unknown])[] = [
-    [{ sever: 'a' }, 'Did you mean server?', () => connect(anything({ sever: 'a', strict: true }))],
-    [{ brokers: [] }, "Use servers: ['HOST:PORT', ...]", () => connect(anything({ brokers: ['a:1'], strict: true }))],
-    [{ servername: 'a' }, 'serverName', () => connect({ tls: anything({ servername: 'a' }), strict: true })],
+    [{ sever: 'a' }, 'Did you mean server?', () => connect(anything({ sever: 'a' }))],
+    [{ brokers: [] }, "Use servers: ['HOST:PORT', ...]", () => connect(anything({ brokers: ['a:1'] }))],
+    [{ servername: 'a' }, 'serverName', () => connect({ tls: anything({ servername: 'a' }) })],
     [{ linger: 1 }, 'Did you mean lingerMs?', () => client.producer(anything({ linger: 1 }))],
     [{ groupId: 'g' }, "Use group: 'NAME'", () => client.consumer(anything({ topic: 't', groupId: 'g' }))],
     [{ fromBeginning: 1 }, "from: 'latest'", () => client.consumer(anything({ topic: 't', fromBeginning: true }))],
@@ -89,55 +87,72 @@ describe('options of the client', () => {
     [{ onDecodeEror: 1 }, 'onDecodeError?', () => client.topic('t').consumer(anything({ onDecodeEror: 1 }))],
     [{ ifoffset: 1 }, 'Did you mean ifOffset?', () => client.topic('t').put('k', 1, anything({ ifoffset: 1 }))],
     [{ ttlSecond: 1 }, 'Did you mean ttlSeconds?', () => client.stream('s').create(anything({ ttlSecond: 1 }))],
+    [
+      { dryrun: 1 },
+      'Did you mean dryRun?',
+      () => client.admin().resetOffsets('g', 'latest', anything({ dryrun: true })),
+    ],
+    [{ dryRun: 1 }, '{ last: n }', () => client.admin().resetOffsets('g', anything({ last: 1, dryRun: true }))],
+    [{ config: 1 }, 'Use configs', () => client.admin().createTopic(anything({ name: 'u', config: {} }))],
+    [{ dryRun: 1 }, 'signal', () => client.admin().deleteTopic('t', anything({ dryRun: true }))],
+    [{ dealy: 1 }, 'Did you mean delay?', () => client.queue('q').add(1, anything({ dealy: 1 }))],
+    [{ validator: 1 }, 'validate', () => json(anything({ validator: () => {} }))],
+    [{ offset: 1 }, 'topic, key', () => client.producer().send(anything({ topic: 't', value: '', offset: 1 }))],
     [{ values: 1 }, 'Did you mean value?', () => client.topic('t', anything({ values: 1 }))],
     [{ timeout: 1 }, 'Did you mean timeoutMs?', () => client.close(anything({ timeout: 1 }))],
   ]
   for (const [wrong, remedy, call] of calls) {
-    it(`are refused with strict if unknown, with what to write instead: ${JSON.stringify(wrong)}`, async () => {
+    it(`are refused if unknown, with what to write instead: ${JSON.stringify(wrong)}`, async () => {
       const error = await failureOf(call)
       expect(error.name).to.equal('USAGE')
       expect(error.message).to.include(Object.keys(wrong as object)[0])
       expect(error.remedy).to.include(remedy)
+      expect([...broker.topics.keys()]).to.deep.equal(['t'])
+      expect(broker.values('t')).to.deep.equal([])
     })
   }
 
-  it('of records are refused with strict also after a good record', async () => {
+  it('of records are refused also after a good record', async () => {
     const producer = client.producer()
     await producer.send({ topic: 't', value: 'good' })
     const record = anything({ topic: 't', value: 'bad', delay: 5000 })
     for (const call of [
       () => producer.send(record),
       () => producer.write(record),
-      () => producer.sendBatch([record]),
+      () => producer.sendBatch([{ topic: 't', value: 'before' }, record]),
     ]) {
       expect((await failureOf(call)).message).to.include('a record has no option "delay"')
     }
     expect(broker.values('t')).to.deep.equal(['good'])
   })
 
-  it('get one warning each without strict, and the call goes on', async () => {
-    const warnings = await warningsOf(async () => {
-      const lenient = await connect(anything({ server: broker.address, clientNme: 'a' }))
-      const producer = lenient.producer()
-      await producer.send({ topic: 't', value: 'a' })
-      await producer.send(anything({ topic: 't', value: 'b', header: {} }))
-      await producer.sendBatch(['c', 'd'].map((value) => anything({ topic: 't', value, header: {}, Key: 'k' })))
-      await failureOf(() => lenient.producer({ strict: true }).send(anything({ topic: 't', value: '', header: {} })))
-      await lenient.close()
-    })
-    expect(warnings).to.deep.equal([
-      'streambus: connect() has no option "clientNme". Did you mean clientName?',
-      'streambus: a record has no option "header". Did you mean headers?',
-      'streambus: a record has no option "Key". Did you mean key?',
-    ])
-    expect(broker.values('t')).to.deep.equal(['a', 'b', 'c', 'd'])
+  it('of close leave the producer open, with its records', async () => {
+    const producer = client.producer({ lingerMs: 60_000 })
+    producer.write({ topic: 't', value: 'queued' })
+    expect((await failureOf(() => producer.close(anything({ timeoutMs: 1 })))).name).to.equal('USAGE')
+    await producer.close()
+    expect(broker.values('t')).to.deep.equal(['queued'])
   })
 
-  it('get a limited number of short warnings', async () => {
-    const options = Object.fromEntries(Array.from({ length: 500 }, (_, index) => [`${index}`.padEnd(1000, 'x'), 1]))
-    const warnings = await warningsOf(() => checkOptions('flood()', options, { signal: 1 }, false))
-    expect(warnings).to.have.length(50)
-    expect(warnings[0]).to.have.length.below(200)
+  it('of records include those of a record that the program has received', async () => {
+    const producer = client.producer()
+    const typed = client.topic<number>('t')
+    await producer.send({ topic: 't', key: 'k', value: '1' })
+    const record = (await client.consumer({ topic: 't' }).records().next()).value!
+    const decoded = await typed.decode(record)
+    await producer.send(record)
+    await producer.sendBatch([record.copy(), anything(record.toJSON())])
+    await typed.producer().send(decoded)
+    await typed.producer().send(anything({ ...decoded, id: '0:0', value: 2 }))
+    expect((await failureOf(() => typed.encode(anything({ ...decoded, Key: 'a' })))).remedy).to.include('key?')
+    const spread = anything({ ...(record as object), topic: 't', value: 'without its key' })
+    expect((await failureOf(() => producer.send(spread))).remedy).to.include('lacks its key')
+    expect(broker.values('t')).to.deep.equal(['1', '1', '1', '1', '1', '2'])
+  })
+
+  it('are named briefly in an error', async () => {
+    const { message } = await failureOf(() => client.producer({ ['x'.repeat(1000)]: 1 }))
+    expect(message).to.have.length.below(200)
   })
 
   it('that are undefined count as left out', () => {

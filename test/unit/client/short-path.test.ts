@@ -70,7 +70,7 @@ describe('the short path of a record', () => {
 
   it('refuses a wrong record while a batch is open', async () => {
     broker.addTopic('t')
-    const producer = client.producer({ strict: true })
+    const producer = client.producer()
     const record = { topic: 't', value: new Uint8Array(1) }
     await producer.send(record)
     producer.write(record)

@@ -50,7 +50,7 @@ export function processStep<Value, State, Output>(
   topic: string,
   processor: Processor<Value, State, Output>,
 ): Step {
-  checkOptions('process()', processor, { eachRecord: 1, eachTimer: 1, timers: 1 }, true)
+  checkOptions('process()', processor, { eachRecord: 1, eachTimer: 1, timers: 1 })
   checkFunction('eachRecord of process()', processor?.eachRecord)
   const { eachRecord, eachTimer, timers: time = 'records' } = processor
   if (time !== 'records' && time !== 'clock') throw usage(`timers is "${String(time)}"`, 'Use records or clock.')
