@@ -12,6 +12,7 @@ import { functions, methods, timeOf } from './functions.js'
 import { literalHint } from './literal-hint.js'
 import { loops } from './loops.js'
 import { nothing } from './nothing.js'
+import { negated, numericOf } from './numbers.js'
 import { isStructure, operatorOf } from './operators.js'
 import { type Evaluate, evaluatorOf, fieldNames, isOneOf, pathOf } from './record-fields.js'
 import { RegularExpressions } from './regular-expressions.js'
@@ -141,8 +142,8 @@ class Compiler {
     if (node.op === '-_') {
       const evaluate = this.compile(node.args as Node)
       return (record) => {
-        const value = evaluate(record)
-        return typeof value === 'number' ? -value : nothing
+        const value = numericOf(record, evaluate(record))
+        return value === undefined ? nothing : negated(value)
       }
     }
     const operate = operatorOf(node.op)

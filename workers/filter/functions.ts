@@ -4,11 +4,9 @@
  */
 import type { Candidate } from './candidate.js'
 import { nothing } from './nothing.js'
+import { arithmetic, calculate, convertSteps, isNumeric, type Numeric, numberOfText, roundedOf } from './numbers.js'
 import { includes, isStructure } from './operators.js'
 import { headerValues } from './record-fields.js'
-
-/** Converting numbers and times to or from text costs more than other steps. */
-const convertSteps = 20
 
 type Call = (record: Candidate, subject: unknown, argument: unknown) => unknown
 
@@ -42,7 +40,7 @@ function ofText(change: (text: string) => unknown): Row {
 
 /** Builds a method that returns a part of a time, in UTC. */
 function ofTime(part: (time: Date) => number): Row {
-  return { count: 0, call: (_record, ms) => (typeof ms === 'number' ? part(new Date(ms)) : nothing) }
+  return { count: 0, call: (_record, ms) => (isNumeric(ms) ? part(new Date(roundedOf(ms))) : nothing) }
 }
 
 const size: Row = {
@@ -76,29 +74,37 @@ export const functions: Readonly<Record<string, Row>> = {
   size,
   headerValues: { count: 0, call: (record, name) => (typeof name === 'string' ? headerValues(record, name) : nothing) },
   string: converted((subject) => (isStructure(subject) ? nothing : String(subject))),
-  int: converted((subject) => numberOf(subject, Math.trunc)),
-  double: converted((subject) => numberOf(subject, (value) => value)),
+  int: converted((subject, record) => truncated(record, numberOf(subject))),
+  double: converted(numberOf),
   timestamp: converted((subject) => timeOf(subject) ?? nothing),
 }
 
-function converted(convert: (subject: unknown) => unknown): Row {
+function converted(convert: (subject: unknown, record: Candidate) => unknown): Row {
   return {
     count: 0,
     call(record, subject) {
       record.spend(typeof subject === 'string' ? convertSteps + subject.length : convertSteps)
-      return convert(subject)
+      return convert(subject, record)
     },
   }
 }
 
-function numberOf(subject: unknown, change: (value: number) => number): unknown {
-  const value = typeof subject === 'string' && subject.trim() !== '' ? Number(subject) : subject
-  return typeof value === 'number' && !Number.isNaN(value) ? change(value) : nothing
+function numberOf(subject: unknown): Numeric | typeof nothing {
+  if (typeof subject !== 'string') return isNumeric(subject) && !Number.isNaN(subject) ? subject : nothing
+  const text = subject.trim().replace(/^\+(?=[\d.])/, '')
+  if (text === '' || Number.isNaN(Number(text))) return nothing
+  return /^[-+\d.e]+$/i.test(text) ? numberOfText(text) : Number(text)
+}
+
+function truncated(record: Candidate, value: Numeric | typeof nothing): unknown {
+  if (value === nothing) return nothing
+  if (typeof value === 'number') return Math.trunc(value)
+  return calculate(record, arithmetic['-'], value, calculate(record, arithmetic['%'], value, 1))
 }
 
 /** Milliseconds since 1970, from a text such as 2026-12-17T10:00:00Z. */
 export function timeOf(subject: unknown): number | undefined {
-  if (typeof subject === 'number') return subject
+  if (isNumeric(subject)) return roundedOf(subject)
   const timeMs = typeof subject === 'string' ? Date.parse(subject) : Number.NaN
   return Number.isNaN(timeMs) ? undefined : timeMs
 }

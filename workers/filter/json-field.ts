@@ -6,7 +6,10 @@
  * Invalid JSON has no fields, but only errors on the way to a field are noticed. If two fields have the same name, the
  * first wins.
  */
+import { parseWithNumbers } from '#core/base/text/json-numbers.js'
+import { FilterError } from './filter.js'
 import { nothing } from './nothing.js'
+import { numberOfText } from './numbers.js'
 import type { JsonOutline } from './json-outline.js'
 
 /** A field's name, or the index of an element. */
@@ -23,6 +26,8 @@ export interface StepBudget {
 const escapeBytes = 6
 /** The fixed cost of JSON.parse, in steps. */
 const parseSteps = 30
+/** The cost of each number in a text that has a long one. */
+const numberSteps = 10
 const largeBytes = 1024 * 1024
 
 const quote = 0x22
@@ -202,7 +207,11 @@ function readNumber(bytes: Buffer, start: number, end: number, payer: StepBudget
     } else if (bytes[at] === point && divisor === 0 && digits > 0) divisor = 1
     else break
   }
-  if (at < end || digits === 0 || digits > exactDigits) return parse(bytes, start, end, payer)
+  if (at < end || digits === 0) return parse(bytes, start, end, payer)
+  if (digits > exactDigits) {
+    payer.spend(parseSteps + end - start)
+    return numberOfText(bytes.toString('latin1', start, end))
+  }
   const size = divisor > 1 ? value / divisor : value
   return isNegative ? -size : size
 }
@@ -230,8 +239,12 @@ export function isJsonText(
 function parse(bytes: Buffer, start: number, end: number, payer: StepBudget): unknown {
   payer.spend(parseSteps + end - start)
   try {
-    return JSON.parse(bytes.toString('utf8', start, end))
-  } catch {
+    return parseWithNumbers(bytes.toString('utf8', start, end), (token) => {
+      payer.spend(numberSteps)
+      return numberOfText(token)
+    })
+  } catch (error) {
+    if (error instanceof FilterError) throw error
     return nothing
   }
 }

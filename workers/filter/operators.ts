@@ -5,11 +5,15 @@
  */
 import type { Candidate } from './candidate.js'
 import { nothing } from './nothing.js'
+import { type Arithmetic, arithmetic, calculate, compare, LongNumber, numericOf } from './numbers.js'
 
 /** Deeper values are not compared, and count as different. */
 const maxLevels = 1000
 
 export function equal(record: Candidate, one: unknown, other: unknown, level = 0): boolean {
+  if (typeof one === 'number' && typeof other === 'number') return one === other
+  const difference = differenceOf(record, one, other)
+  if (difference !== undefined) return difference === 0
   if (typeof one === 'string' && typeof other === 'string') {
     if (one.length !== other.length) return false
     record.spend(one.length >> 6)
@@ -30,7 +34,14 @@ export function equal(record: Candidate, one: unknown, other: unknown, level = 0
 }
 
 export function isStructure(value: unknown): value is Readonly<Record<string, unknown>> {
-  return typeof value === 'object' && value !== null
+  return typeof value === 'object' && value !== null && !(value instanceof LongNumber)
+}
+
+/** Compares two numbers. Returns undefined unless both are numbers. */
+function differenceOf(record: Candidate, one: unknown, other: unknown): number | undefined {
+  const left = numericOf(record, one)
+  const right = left === undefined ? undefined : numericOf(record, other)
+  return right === undefined ? undefined : compare(record, left!, right)
 }
 
 type Order = (one: number | string, other: number | string) => boolean
@@ -40,14 +51,6 @@ const orders: Readonly<Record<string, Order>> = {
   '<=': (one, other) => one <= other,
   '>': (one, other) => one > other,
   '>=': (one, other) => one >= other,
-}
-
-const arithmetic: Readonly<Record<string, (one: number, other: number) => number>> = {
-  '+': (one, other) => one + other,
-  '-': (one, other) => one - other,
-  '*': (one, other) => one * other,
-  '/': (one, other) => one / other,
-  '%': (one, other) => one % other,
 }
 
 /** For a needle longer than this, V8's search time may grow with the product of both lengths. */
@@ -70,15 +73,19 @@ export function operatorOf(op: string): Operate | undefined {
   if (order !== undefined) {
     return (record, one, other) => {
       if (typeof one === 'number' && typeof other === 'number') return order(one, other)
+      const difference = differenceOf(record, one, other)
+      if (difference !== undefined) return order(difference, 0)
       if (typeof one !== 'string' || typeof other !== 'string') return nothing
       record.spend(Math.min(one.length, other.length) >> 6)
       return order(one, other)
     }
   }
-  const calculate = arithmetic[op]
-  if (calculate === undefined) return undefined
+  const operation = (arithmetic as Readonly<Record<string, Arithmetic>>)[op]
+  if (operation === undefined) return undefined
   return (record, one, other) => {
-    if (typeof one === 'number' && typeof other === 'number') return calculate(one, other)
+    const left = numericOf(record, one)
+    const right = numericOf(record, other)
+    if (left !== undefined && right !== undefined) return calculate(record, operation, left, right)
     if (op !== '+' || typeof one !== 'string' || typeof other !== 'string') return nothing
     record.spend((one.length + other.length) >> 3)
     return one + other

@@ -5,11 +5,14 @@
  */
 import { Environment, ParseError } from '@marcbachmann/cel-js'
 import { FilterError } from './filter.js'
+import { isNumeric, negated, numberOfText } from './numbers.js'
 
 export interface Node {
   readonly op: string
   /** Nodes, lists of nodes, names or values, depending on the operator. */
   readonly args: unknown
+  /** The whole expression. */
+  readonly input: string
   /** The node's character range. `end` is exclusive. */
   readonly start: number
   readonly end: number
@@ -77,11 +80,13 @@ export function partsOf({ args }: Node): readonly Node[] {
 export function literalOf(node: Node): { readonly value: unknown } | undefined {
   if (node.op === '-_') {
     const literal = literalOf(node.args as Node)
-    return typeof literal?.value === 'number' ? { value: -literal.value } : undefined
+    return isNumeric(literal?.value) ? { value: negated(literal.value) } : undefined
   }
   if (node.op !== 'value') return undefined
   const { args: value } = node
-  if (typeof value === 'bigint') return { value: Number(value) }
+  if (typeof value === 'bigint') return { value: numberOfText(String(value)) }
+  // The parser has rounded it.
+  if (typeof value === 'number') return { value: numberOfText(node.input.slice(node.start, node.end)) }
   if (value !== null && typeof value === 'object') throw wrong(node, 'use a number without u, or a text without b')
   return { value }
 }

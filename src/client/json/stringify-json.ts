@@ -2,9 +2,9 @@
  * Writes JSON with every digit of its numbers, and refuses what JSON.stringify would spoil.
  * Runs on: main thread of clients, browsers. Touches: nothing.
  */
+import { scalarTokens } from '#core/base/text/json-numbers.js'
 import { hasSpellings, spellingOf } from '#core/base/text/spellings.js'
 import { ExactNumber } from './exact-number.js'
-import { scalarTokens } from './parse-json.js'
 
 /** A deeper value may contain itself, which JSON.stringify reports. */
 const maxPlainDepth = 100
