@@ -25,7 +25,17 @@ const settingsOfLevel1 = new Set([
   'segment.ms',
 ])
 
-const releaseOfLevel = { 2: '0.8', 3: '0.9', 4: '0.10', 5: '0.14', 6: '0.16', 7: '0.18', 8: '0.25', 9: '0.26' }
+const releaseOfLevel = {
+  2: '0.8',
+  3: '0.9',
+  4: '0.10',
+  5: '0.14',
+  6: '0.16',
+  7: '0.18',
+  8: '0.25',
+  9: '0.26',
+  10: '0.27',
+}
 
 export function hasTransactions({ cluster }: MetadataImage): boolean {
   return cluster === undefined || cluster.featureLevel >= 3
@@ -49,6 +59,10 @@ export function hasLevel8({ cluster }: MetadataImage): boolean {
 
 export function hasLevel9({ cluster }: MetadataImage): boolean {
   return cluster === undefined || cluster.featureLevel >= 9
+}
+
+export function hasLevel10({ cluster }: MetadataImage): boolean {
+  return cluster === undefined || cluster.featureLevel >= 10
 }
 
 export function requireLevel2(image: MetadataImage, what: string): void {

@@ -3,7 +3,7 @@
  * the table.
  * Runs on: every thread, and browsers. Touches: nothing.
  */
-export const protocolVersion = 6
+export const protocolVersion = 7
 
 /** From this version on, a broker knows RewindOffsets. An older one closes the connection. */
 export const rewindProtocolVersion = 6
