@@ -40,6 +40,8 @@ export interface RoundsFigures extends WorkloadFigures {
   killedStarts: number
   undoneBlocks: number
   undoneNames: number
+  /** Starts that found records which had bypassed the journal. */
+  bypassedStarts: number
 }
 
 /** Throws with what was lost, and in which round; the data folder is removed only when all is well. */
@@ -77,6 +79,7 @@ class Rounds {
   private killedStarts = 0
   private undoneBlocks = 0
   private undoneNames = 0
+  private bypassedStarts = 0
   /** How long a start takes here: kills on the way are spread over it. */
   private startMs = 300
 
@@ -114,6 +117,7 @@ class Rounds {
       // Failed sends are allowed, and would leave nothing to verify.
       if (this.workload.figures.acknowledged === acknowledged) throw new Error('no record was acknowledged')
       await this.workload.verify()
+      if (this.broker!.complaint.includes('bytes that no journal holds')) this.bypassedStarts++
       if (this.round % deleteEvery === 0) await this.workload.deleteOld()
       this.say(JSON.stringify(this.figures))
     }
@@ -124,8 +128,8 @@ class Rounds {
   }
 
   private get figures(): RoundsFigures {
-    const { round: rounds, killedStarts, undoneBlocks, undoneNames } = this
-    return { rounds, ...this.workload.figures, killedStarts, undoneBlocks, undoneNames }
+    const { round: rounds, killedStarts, undoneBlocks, undoneNames, bypassedStarts } = this
+    return { rounds, ...this.workload.figures, killedStarts, undoneBlocks, undoneNames, bypassedStarts }
   }
 
   /** Some starts are killed on their way, so that recovery meets what a recovery left. */

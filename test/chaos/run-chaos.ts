@@ -17,7 +17,7 @@ function usageOf(name: string, { cutsPower }: Pick<RoundsOptions, 'cutsPower'>):
   return `npm run chaos -- ${name} [options]: ${how}
   --rounds N         lives of the broker (20)
   --most-seconds N   after so long no round is begun any more (no limit)
-  --partitions N     that are written to (${defaultPartitions})
+  --partitions N     that are written to (${defaultPartitions}); a single one bypasses the journal
   --life-ms N        how long a life may last (1200)
   --seed N           of the run (by chance)
   --verbose          tells of each round, also of more than ${longRounds}${cutsPower ? canary : ''}`

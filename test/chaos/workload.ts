@@ -16,6 +16,7 @@ interface TopicPlan {
   readonly partitions: number
   readonly isIdempotent: boolean
   readonly configs: Readonly<Record<string, string>>
+  readonly valueSizes?: readonly number[]
 }
 
 /** What most runs use; with so many segments roll within a few rounds. */
@@ -24,7 +25,17 @@ const smallSegments = { 'segment.bytes': '262144' }
 /** So that those of many partitions, which get few records each, roll as often. */
 const smallestSegments = { 'segment.bytes': '65536' }
 
+/** A single partition gets records that are large enough to bypass the journal. */
+const bypassingPlan: TopicPlan = {
+  name: 'chaos-bypassing',
+  partitions: 1,
+  isIdempotent: true,
+  configs: { 'segment.bytes': '8388608' },
+  valueSizes: [1500, 20_000, 40_000],
+}
+
 function plansFor(partitions: number): readonly TopicPlan[] {
+  if (partitions === 1) return [bypassingPlan]
   const configs = partitions > defaultPartitions ? smallestSegments : smallSegments
   const retentionBytes = partitions > defaultPartitions ? 131_072 : 1_048_576
   const plain = Math.max(1, Math.round(partitions * 0.2))
@@ -129,7 +140,7 @@ export class Workload {
 
   private send(ledger: PartitionLedger): void {
     const count = ledger.nextCount++
-    const value = Buffer.alloc(this.random.pick([20, 200, 1500]), count & 0xff)
+    const value = Buffer.alloc(this.random.pick(ledger.plan.valueSizes ?? [20, 200, 1500]), count & 0xff)
     value.writeUInt32BE(count, 0)
     const { plan, partition } = ledger
     this.figures.sent++

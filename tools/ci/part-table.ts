@@ -189,6 +189,7 @@ export const parts: readonly Part[] = [
       waiting: [
         'npm run chaos -- kill --rounds 6',
         'npm run chaos -- power --rounds 6',
+        'npm run chaos -- power --rounds 3 --partitions 1 --life-ms 700',
         'npm run chaos -- queues --seconds 15 --hasten',
       ],
     },

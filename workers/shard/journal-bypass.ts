@@ -122,6 +122,8 @@ export class JournalBypass {
 
   private begin(partition: Partition): void {
     this.members.set(partition, 0)
+    // The switch waits for a recovery point, which stores the key.
+    partition.log.markKey ||= Number.parseInt(this.journal.runId.slice(0, 8), 16) || 1
     this.settler.switchRing(partition, this.volatileRing)
   }
 

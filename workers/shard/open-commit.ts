@@ -202,10 +202,12 @@ export class OpenCommit {
 
   private syncSegment(): void {
     if (this.unsynced === undefined) return
-    const { settler, metrics } = this.options
+    const { settler, metrics, gate } = this.options
     const { partition, sizeBytes, startedMs } = this.unsynced
     this.unsynced = undefined
     partition.log.syncRecords()
+    // If the early sync has failed, this one proves nothing.
+    if (gate.failure === undefined) partition.log.markSynced()
     settler.bypassed(partition, sizeBytes)
     metrics.bypassedJournal(sizeBytes, performance.now() - startedMs)
   }

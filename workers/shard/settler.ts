@@ -109,6 +109,8 @@ export class Settler {
   private syncsLeft = syncsPerTurn
   /** Since the last round began. */
   private bypassedBytes = 0
+  /** Partitions whose segments have commit marks. */
+  private readonly marked = new Set<Partition>()
 
   constructor(options: SettlerOptions) {
     this.options = options
@@ -209,6 +211,7 @@ export class Settler {
   /** Records that bypass the journal need rounds too: for their recovery point, snapshots and retention. */
   bypassed(partition: Partition, sizeBytes: number): void {
     this.bypassedBytes += sizeBytes
+    this.marked.add(partition)
     if (this.isUnderPressure) this.volatileFlush.add(partition, 0)
   }
 
@@ -393,6 +396,10 @@ export class Settler {
     this.phase = 'idle'
     this.options.journal.advanceHead(this.target)
     this.finishedRounds++
+    for (const partition of this.marked) {
+      const endOffset = this.points.get(partition.identity.partitionId)?.endOffset ?? 0
+      if (partition.log.trimMarks(endOffset)) this.marked.delete(partition)
+    }
     this.ringSwitch.finish((partition) => !this.touched.has(partition) && !this.volatileFlush.has(partition))
     this.deleteTrimmed()
     if (this.urgent) this.touchUnsynced()
@@ -449,6 +456,7 @@ export class Settler {
   /** Drops a deleted partition, and calls `close` once the sync thread has finished with its files. */
   delete(partition: Partition, close: () => void): void {
     this.touched.delete(partition)
+    this.marked.delete(partition)
     this.volatileFlush.delete(partition)
     this.ringSwitch.delete(partition)
     this.trimming.delete(partition)
@@ -510,8 +518,8 @@ export class Settler {
 }
 
 function pointOf(
-  { identity, logStartOffset }: Partition,
+  { identity: { topicId, partition }, logStartOffset, log }: Partition,
   { endOffset, position }: { endOffset: number; position: number },
 ): RecoveryPoint {
-  return { topicId: identity.topicId, partition: identity.partition, logStartOffset, endOffset, position }
+  return { topicId, partition, logStartOffset, endOffset, position, markKey: log.markKey }
 }

@@ -172,6 +172,11 @@ export class Journal {
     this.writer = store === undefined ? undefined : new JournalWriter(store, this.bytes, options.crc)
   }
 
+  /** Random, and different at each start. Only a journal with a file has one. */
+  get runId(): RunId {
+    return this.writer!.superblock.runId
+  }
+
   get headPosition(): number {
     return this.head
   }

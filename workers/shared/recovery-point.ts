@@ -9,8 +9,8 @@
  *  | "SBRP" | u32 = 1  | u32    |         |                            |         |
  *  +--------+----------+--------+---------+- - - - - - - - - - - - - - +---------+
  *
- * row: topic id 16 bytes, partition i32, zeros u32, log start offset u64, end offset u64, position u64 in the segment
- * that holds the end.
+ * row: topic id 16 bytes, partition i32, the key of its commit marks or 0 u32, log start offset u64, end offset u64,
+ * position u64 in the segment that holds the end.
  *
  * Version 2 has the points of replica sets behind the rows (replica-set/set-point.ts), and their length in place of the
  * header's zeros. After them come the ids of partitions that were given up, u32 each. A file with neither is written
@@ -61,6 +61,7 @@ export function encodeRecoveryPoints(
     else uuidToBytes(point.topicId, bytes, at)
     topicId = point.topicId
     view.setInt32(at + 16, point.partition, true)
+    view.setUint32(at + 20, point.markKey ?? 0, true)
     writeUint64LE(view, at + 24, point.logStartOffset)
     writeUint64LE(view, at + 32, point.endOffset)
     writeUint64LE(view, at + 40, point.position)
@@ -95,12 +96,14 @@ export function decodeRecoveryPoints(bytes: Uint8Array, path: string, crc: Crc32
   }
   const points: RecoveryPoint[] = []
   for (let at = headerBytes; at < setsAt; at += rowBytes) {
+    const markKey = view.getUint32(at + 20, true)
     points.push({
       topicId: uuidFromBytes(bytes, at),
       partition: view.getInt32(at + 16, true),
       logStartOffset: readUint64LE(view, at + 24),
       endOffset: readUint64LE(view, at + 32),
       position: readUint64LE(view, at + 40),
+      ...(markKey === 0 ? {} : { markKey }),
     })
   }
   const givenUp = Array.from({ length: (end - setsEnd) >> 2 }, (_, index) => view.getUint32(setsEnd + 4 * index, true))

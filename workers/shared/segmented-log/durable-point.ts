@@ -12,6 +12,8 @@ export interface DurablePoint {
   readonly position: number
   /** The last recorded log start. The first segment's base offset applies if it is higher. */
   readonly logStartOffset?: number
+  /** The key of the marks that may lie above the point. See CommitMarks. */
+  readonly markKey?: number
 }
 
 /** Whether the segment before `nextBaseOffset` was sealed, and its indexes synced, when the point was taken. */

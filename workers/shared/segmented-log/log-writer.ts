@@ -4,6 +4,7 @@
  */
 import { assert } from '#core/base/errors/assert.js'
 import { batchSizeBytes, checkBatchHeader, RecordBatchView } from '#core/storage/log/record-batch.js'
+import { CommitMarks } from './commit-marks.js'
 import type { LogProducers } from './log-producers.js'
 import type { Segment } from './segment.js'
 import type { SegmentedLogConfig } from './segmented-log.js'
@@ -11,6 +12,7 @@ import type { SegmentList } from './segment-list.js'
 
 export class LogWriter {
   config: SegmentedLogConfig
+  readonly marks: CommitMarks
   private readonly segments: SegmentList
   private readonly producers: LogProducers
   private readonly cursor = new RecordBatchView()
@@ -23,6 +25,7 @@ export class LogWriter {
     this.segments = segments
     this.producers = producers
     this.config = config
+    this.marks = new CommitMarks(segments)
   }
 
   /** See SegmentedLog.append. */
@@ -85,6 +88,7 @@ export class LogWriter {
   private writeRun(run: Run): void {
     if (run.views.length === 0) return
     const { active, syncs } = this.segments
+    this.marks.makeRoom(run.sizeBytes, this.config.segmentBytes)
     active.write(run.views)
     syncs.mark(active.path, 'file')
     this.producers.bytesSinceSnapshot += run.sizeBytes
@@ -109,6 +113,7 @@ export class LogWriter {
     this.segments.syncFirstName()
     sealed.seal()
     this.segments.begin(sealed.endOffset, nowMs)
+    this.marks.makeRoom(0, this.config.segmentBytes)
     this.producers.snapshot()
     this.segments.markIndexes(sealed)
     sealed.unloadIndexes()

@@ -5,6 +5,7 @@
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { parseSegmentFileName, partitionMetadataFileName, segmentFileName } from '#core/storage/log/index-format.js'
+import { type FoundMarks, findMarks } from './commit-marks.js'
 import { type DurablePoint, isSealedAt } from './durable-point.js'
 import { checkpointName } from './log-compaction.js'
 import type { LogProducers } from './log-producers.js'
@@ -35,7 +36,7 @@ interface OpenedLog {
   readonly unproven: UnsyncedTail
 }
 
-/** Fills `segments` from the folder. Throws SEGMENT_DAMAGED when bytes below the point are missing or damaged. */
+/** Fills `segments` from the folder. Throws SEGMENT_DAMAGED when bytes below the point or a mark are damaged. */
 export function openSegments(
   segments: SegmentList,
   producers: LogProducers,
@@ -115,6 +116,8 @@ class Opening {
   private readonly segments: SegmentList
   private readonly point: DurablePoint | undefined
   private readonly indexIntervalBytes: number
+  /** By segment, for those above the point. */
+  private readonly marks = new Map<Segment, FoundMarks>()
 
   constructor(segments: SegmentList, point: DurablePoint | undefined, indexIntervalBytes: number) {
     this.segments = segments
@@ -123,13 +126,18 @@ class Opening {
   }
 
   recover(): void {
+    const { point } = this
     const { all } = this.segments
-    for (let index = 0; index < all.length; index++) {
-      const next = all[index + 1]
-      if (next !== undefined && this.point !== undefined && isSealedAt(this.point, next.baseOffset)) {
-        this.trustSealed(all[index]!, next.baseOffset)
-      } else this.verify(index)
+    const first = all.findIndex(
+      (_, index) => !(point && all[index + 1] && isSealedAt(point, all[index + 1]!.baseOffset)),
+    )
+    for (let index = 0; index < first; index++) this.trustSealed(all[index]!, all[index + 1]!.baseOffset)
+    if (point?.markKey !== undefined) {
+      for (const segment of all.slice(first)) {
+        this.marks.set(segment, findMarks(segment, trustedPartOf(segment, point).sizeBytes, point.markKey))
+      }
     }
+    for (let index = first; index < all.length; index++) this.verify(index)
   }
 
   private verify(index: number): void {
@@ -137,15 +145,18 @@ class Opening {
     const segment = segments.all[index]!
     const next = segments.all[index + 1]
     const trusted = this.point === undefined ? this.untrusted(segment, next) : trustedPartOf(segment, this.point)
-    const found = recoverSegment(segment, trusted, this.indexIntervalBytes)
+    const syncedOffset = Math.max(0, ...Array.from(this.marks.values(), (one) => one.syncedOffset))
+    const markedOffset = Math.min(syncedOffset, next?.baseOffset ?? syncedOffset)
+    const found = recoverSegment(segment, { ...trusted, markedOffset }, this.indexIntervalBytes)
     if (segment.sizeBytes > trusted.sizeBytes || next !== undefined) this.unproven.add(segment, trusted.sizeBytes)
     // The page cache may hold data that the medium doesn't, so what was accepted here is synced before it is relied on.
     segments.syncs.mark(segment.path, 'file')
     if (found.indexesChanged) segments.markIndexes(segment)
     const isWhole = found.reason === undefined && (next === undefined || next.baseOffset === segment.endOffset)
+    const usedBytes = this.marks.get(segment)?.usedBytes
     this.report = {
       verifiedBytes: this.report.verifiedBytes + found.verifiedBytes,
-      tornBytes: found.tornBytes,
+      tornBytes: usedBytes === undefined ? found.tornBytes : Math.max(0, usedBytes - segment.sizeBytes),
       removedSegments: isWhole ? 0 : segments.deleteAfter(index),
       reason: found.reason ?? (isWhole ? undefined : `is followed by a segment at ${next?.baseOffset}`),
     }

@@ -38,6 +38,8 @@ export interface TrustedPart {
   readonly endOffset: number | undefined
   /** The next segment's base offset, which no batch may reach. */
   readonly limitOffset?: number
+  /** The offset that the segment must reach, because a commit's mark says that it was on disk. */
+  readonly markedOffset?: number
 }
 
 let scanner: BatchScanner | undefined
@@ -50,7 +52,7 @@ export function sharedScanner(): BatchScanner {
 
 /**
  * Walks the batches above the last valid index entry, and truncates the file after the last valid batch. Throws
- * SEGMENT_DAMAGED for damage in the trusted part.
+ * SEGMENT_DAMAGED for damage in the trusted part or below `markedOffset`, and leaves the file as it is.
  */
 export function recoverSegment(segment: Segment, trusted: TrustedPart, indexIntervalBytes: number): SegmentRecovery {
   const { endOffset, sizeBytes: trustedBytes } = trusted
@@ -64,6 +66,8 @@ export function recoverSegment(segment: Segment, trusted: TrustedPart, indexInte
     throw new StreamBusError('SEGMENT_DAMAGED', `${where} end at offset ${segment.endOffset}, not ${endOffset}`)
   }
   const reason = walk.untrusted(trustedBytes, fileBytes, endOffset !== undefined)
+  if (segment.endOffset < (trusted.markedOffset ?? 0)) throw lostCommit(segment, reason, trusted.markedOffset!)
+  if (segment.sizeBytes < fileBytes) segment.cutFile()
   return {
     indexesChanged: segment.indexes().rewrite(),
     verifiedBytes: segment.sizeBytes - trustedBytes,
@@ -115,10 +119,7 @@ class SegmentWalk {
 
   /** Returns why it stopped before the end of the file. */
   untrusted(trustedBytes: number, fileBytes: number, isDense: boolean): string | undefined {
-    const { segment } = this
-    const reason = this.walk(trustedBytes, fileBytes, 'crc', isDense)
-    if (segment.sizeBytes < fileBytes) segment.cutFile()
-    return reason
+    return this.walk(trustedBytes, fileBytes, 'crc', isDense)
   }
 
   private walk(start: number, end: number, depth: 'headers' | 'crc', isDense: boolean): string | undefined {
@@ -140,6 +141,17 @@ class SegmentWalk {
       return check.problemOf(scan)
     })
   }
+}
+
+function lostCommit(segment: Segment, reason: string | undefined, markedOffset: number): StreamBusError {
+  const { path, sizeBytes, endOffset } = segment
+  // The remedy goes into the message, because remedies aren't passed between threads.
+  return new StreamBusError(
+    'SEGMENT_DAMAGED',
+    `${path}: the record batch at byte ${sizeBytes} ${reason ?? 'is missing'}, but offsets ${endOffset} to ` +
+      `${markedOffset - 1} were on disk. Restore the data from a backup. To give up the records from offset ` +
+      `${endOffset} on instead, truncate the file to ${sizeBytes} bytes and delete the partition's later segments`,
+  )
 }
 
 function lostTail(segment: Segment, fileBytes: number, trustedBytes: number): StreamBusError {

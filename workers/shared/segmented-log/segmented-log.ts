@@ -130,6 +130,7 @@ export class SegmentedLog {
     )
     log.recovery = report
     log.unproven = unproven
+    log.markKey = recoveryPoint?.markKey ?? 0
     log.lacksStart = (recoveryPoint?.logStartOffset ?? Number.POSITIVE_INFINITY) < log.baseOffset
     log.startOffset = Math.max(log.baseOffset, Math.min(recoveryPoint?.logStartOffset ?? 0, log.endOffset))
     log.durable = log.atLastTake = recoveryPoint ?? { endOffset: log.baseOffset, position: 0 }
@@ -325,6 +326,27 @@ export class SegmentedLog {
     segments.active.syncIfOpen()
     // A broker that took over the folder meanwhile may have missed these records.
     disk.fence?.()
+  }
+
+  /** A recovery point on disk must have the key before the first mark is written. See CommitMarks. */
+  get markKey(): number {
+    return this.writer.marks.key
+  }
+
+  set markKey(key: number) {
+    this.writer.marks.key = key
+  }
+
+  /** Call it after `syncRecords`, before the records are acknowledged. */
+  markSynced(): void {
+    this.writer.marks.markSynced(this.writer.config.segmentBytes)
+  }
+
+  /** See CommitMarks.trim. */
+  trimMarks(endOffset: number): boolean {
+    const isTrimmed = this.writer.marks.trim(endOffset)
+    this.files.used(this)
+    return isTrimmed
   }
 
   /** Does one piece of sync work on this thread. A path that is gone needs no sync. */
