@@ -2,7 +2,7 @@
  * `produce` for topics with a schema: refused lines, encoding, and the types of CSV's cells.
  * Runs on: the test process with a broker in it. Touches: a temporary folder.
  */
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect } from 'chai'
@@ -70,6 +70,7 @@ describe('produce with a schema', () => {
     expect(numbers).to.have.members([17, 117, 217, 317, 417, 501, 517, 617, 717, 817])
     expect(stderr).to.match(/^error: line 17: .*cents: -1 is less than 0/m)
     expect(readFileSync(rejects, 'utf8')).to.equal(lines.filter((line) => !line.includes(':1}')).join(''))
+    expect(statSync(rejects).mode & 0o007).to.equal(0)
     expect(await decoded()).to.have.length(890)
     expect((await run('produce', `${rejects} --rejects ${rejects}`)).stderr).to.include('is the input itself')
   })
@@ -85,8 +86,9 @@ describe('produce with a schema', () => {
     await topicWith('JSON', { properties, definitions: { id: { type: 'integer' } } })
     const rows = ['id,zip,price,paid,tags', `${big},007,+.50,TRUE,"[1,2]"`, 'x,"a\r\nb",1,true,', '02,,,,', '1,2']
     const rejects = join(folder, 'rejects.csv')
-    writeFileSync(rejects, 'older content')
+    writeFileSync(rejects, 'older content', { mode: 0o644 })
     expect(await refusals(`--format csv --rejects ${rejects}`, rows)).to.have.keys(3, 6)
+    expect(statSync(rejects).mode & 0o007).to.equal(0)
     expect(readFileSync(rejects, 'utf8')).to.equal(`${rows[0]}\n${rows[2]}\n${rows[4]}\n`)
     expect(await refusals('--encode', [`{"id":${big}}`, '{"id":"1"}', '{'])).to.have.keys(2, 3)
     expect(await decoded()).to.deep.equal([

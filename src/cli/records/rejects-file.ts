@@ -2,7 +2,7 @@
  * The file of `produce --rejects`: the lines that were not stored, in the order of the input.
  * Runs on: main. Touches: that file.
  */
-import { closeSync, fstatSync, openSync, type Stats, statSync, writeFileSync } from 'node:fs'
+import { closeSync, fchmodSync, fstatSync, openSync, type Stats, statSync, writeFileSync } from 'node:fs'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 
 export class RejectsFile {
@@ -26,7 +26,9 @@ export class RejectsFile {
       if (own?.isFile() && isSameFile(own, inputPath === undefined ? fstatSync(0) : statSync(inputPath))) {
         throw new StreamBusError('USAGE', `--rejects ${path} is the input itself`, { remedy: 'Name another file.' })
       }
-      this.descriptor = openSync(path, 'w')
+      this.descriptor = openSync(path, 'w', 0o640)
+      // It gets records, so other users mustn't read it, as in the data folder.
+      if (own?.isFile() && own.uid === process.getuid?.()) fchmodSync(this.descriptor, own.mode & 0o770)
     } catch (error) {
       throw StreamBusError.is(error) ? error : this.unwritable(error)
     }

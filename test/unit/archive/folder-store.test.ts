@@ -2,7 +2,18 @@
  * The store in a folder, and the gate that keeps a hung mount from taking all of libuv's threads.
  * Runs on: the test process. Touches: a temporary folder.
  */
-import { existsSync, linkSync, mkdirSync, mkdtempSync, readdirSync, rmSync, utimesSync, writeFileSync } from 'node:fs'
+import {
+  chmodSync,
+  existsSync,
+  linkSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  rmSync,
+  statSync,
+  utimesSync,
+  writeFileSync,
+} from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect } from 'chai'
@@ -10,6 +21,7 @@ import { FileGate } from '#workers/archive/stores/file-gate.js'
 import { folderError } from '#workers/archive/stores/folder-store.js'
 import { openStore } from '#workers/archive/stores/open-store.js'
 import { failureOf, keysOf, storeContract, textOf } from '../../support/store-contract.js'
+import { until } from '../../support/until.js'
 
 describe('a store in a folder', () => {
   const root = mkdtempSync(join(tmpdir(), 'streambus-store-'))
@@ -27,6 +39,28 @@ describe('a store in a folder', () => {
     rmSync(join(root, 'new'), { recursive: true })
     await store.put('a/c', abc)
     expect(await textOf(store.get('a/c'))).to.equal('abc')
+  })
+
+  const openToOthers = (folder: string): string[] =>
+    ['.', ...readdirSync(folder, { recursive: true })].filter((name) => statSync(join(folder, name)).mode & 0o007)
+
+  it('gives other users no right to what it creates, whatever the umask', async () => {
+    const umask = process.umask(0)
+    await open('private/deep')
+      .put('points/0/1', abc)
+      .finally(() => process.umask(umask))
+    expect(openToOthers(join(root, 'private'))).to.deep.equal([])
+  })
+
+  it('takes their rights to an archive that exists, and to nothing beside it', async () => {
+    const folder = join(root, 'public')
+    for (const key of ['owner', 'objects/1-a', 'points/0/1', 'staged/objects/1-b', 'notes'])
+      await open('public').put(key, abc)
+    for (const name of ['.', ...readdirSync(folder, { recursive: true })]) chmodSync(join(folder, name), 0o775)
+    await open('public').put('points/0/2', abc)
+    expect(statSync(join(folder, 'objects')).mode & 0o777).to.equal(0o770)
+    await until('the files are closed', () => openToOthers(folder).length === 2)
+    expect(openToOthers(folder)).to.deep.equal(['.', 'notes'])
   })
 
   it('lists no temporary files, and removes old ones from its own archive only', async () => {

@@ -4,11 +4,12 @@
  */
 import { randomBytes } from 'node:crypto'
 import type { Dir } from 'node:fs'
-import { type FileHandle, lstat, mkdir, open, opendir, rename, unlink } from 'node:fs/promises'
+import { chmod, type FileHandle, lstat, mkdir, open, opendir, rename, stat, unlink } from 'node:fs/promises'
 import { dirname, join, resolve } from 'node:path'
 import type { ByteRange, ObjectStore, Urgency } from '#core/archive/object-store.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { FileGate, type FileWork } from './file-gate.js'
+import type { Warn } from './pod-role.js'
 import { checkKey, checkPrefix, Denial, isKey, maxObjectBytes, unavailable } from './store-rules.js'
 
 export interface FolderOptions {
@@ -22,7 +23,13 @@ export interface FolderOptions {
   readonly deadlineMs?: number
   /** The device of the data folder. */
   readonly dataDevice?: number | undefined
+  readonly warn?: Warn | undefined
 }
+
+/** As in the data folder, other users get no rights. The umask decides whether the broker's group may write. */
+const [folderMode, fileMode, othersMode] = [0o770, 0o660, 0o007]
+/** All that an archive has at its top. The folder itself may be a mount point, or hold other things. */
+const topNames = ['owner', 'owners/', 'points/', 'objects/', 'staged/']
 
 const temporaryName = /^\.tmp-[\da-f]{24}$/
 /** Far longer than any write, because the file server's clock may differ from ours. */
@@ -53,6 +60,7 @@ export class FolderStore implements ObjectStore {
   private readonly gate: FileGate
   /** Folders whose own entries are known to be durable. */
   private readonly durableFolders = new Set<string>()
+  private isPrivate = false
 
   constructor(path: string, options: FolderOptions) {
     const { isForeign = false, deadlineMs = 30_000 } = options
@@ -64,6 +72,7 @@ export class FolderStore implements ObjectStore {
   async put(key: string, parts: readonly Uint8Array[], urgency?: Urgency): Promise<void> {
     checkKey(key)
     const path = join(this.url, key)
+    if (!this.isPrivate) await this.makePrivate()
     const temporary = join(dirname(path), `.tmp-${randomBytes(12).toString('hex')}`)
     await this.run(`write ${key}`, async (isLate) => {
       const file = await this.create(temporary)
@@ -123,13 +132,47 @@ export class FolderStore implements ObjectStore {
 
   private async create(path: string): Promise<FileHandle> {
     const folder = dirname(path)
-    const file = this.durableFolders.has(folder) ? await unlessMissing(open(path, 'wx')) : undefined
+    const file = this.durableFolders.has(folder) ? await unlessMissing(open(path, 'wx', fileMode)) : undefined
     if (file !== undefined) return file
     await createFolder(folder)
     // Another writer may have created these folders, and not have synced them yet.
     for (let each = folder; each !== this.url; each = dirname(each)) await syncFolder(dirname(each))
     this.durableFolders.add(folder)
-    return open(path, 'wx')
+    return open(path, 'wx', fileMode)
+  }
+
+  /** Closes an archive that other users can read, as those of 0.26 and copies may be. */
+  private async makePrivate(): Promise<void> {
+    for (const name of topNames) {
+      const wasOpen = await this.run('set permissions', () => this.closeToOthers(name))
+      // The closed folder protects its files already, so they needn't hold up the backups.
+      if (wasOpen && name.endsWith('/')) void this.closeAllIn(name).catch(() => undefined)
+    }
+    this.isPrivate = true
+  }
+
+  private async closeAllIn(prefix: string): Promise<void> {
+    const folders = new Set([prefix])
+    for await (const key of this.list(prefix)) {
+      folders.add(`${dirname(key)}/`)
+      await this.gate.run(() => this.closeToOthers(key))
+    }
+    for (const folder of folders) await this.gate.run(() => this.closeToOthers(folder))
+  }
+
+  /** Returns whether it has taken rights away. */
+  private async closeToOthers(name: string): Promise<boolean> {
+    const path = join(this.url, name)
+    const { mode = 0 } = (await unlessMissing(stat(path))) ?? {}
+    if ((mode & othersMode) === 0 || process.platform === 'win32') return false
+    try {
+      await chmod(path, mode & 0o7777 & ~othersMode)
+      return true
+    } catch (error) {
+      const remedy = `As its owner, run: chmod -R o-rwx ${path}`
+      if (topNames.includes(name)) this.options.warn?.(`every user can read ${path} (${codeOf(error)}). ${remedy}`)
+      return false
+    }
   }
 
   /** Removes what a killed writer left behind. A failure is harmless, because the next listing tries again. */
@@ -175,7 +218,7 @@ async function unlessMissing<T>(call: Promise<T>): Promise<T | undefined> {
 async function createFolder(path: string): Promise<void> {
   const create = async (): Promise<void> => {
     try {
-      await mkdir(path)
+      await mkdir(path, folderMode)
     } catch (error) {
       if (codeOf(error) === 'EEXIST') return
       throw error

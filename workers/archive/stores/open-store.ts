@@ -25,7 +25,7 @@ export function openStore(
   const store =
     location.kind === 's3'
       ? new S3Store(location, { setting, environment: process.env, warn })
-      : new FolderStore(location.path, { setting, dataDevice, isForeign: setting !== 'archiveUrl' })
+      : new FolderStore(location.path, { setting, dataDevice, warn, isForeign: setting !== 'archiveUrl' })
   return onRequest === undefined ? store : observed(store, onRequest)
 }
 
