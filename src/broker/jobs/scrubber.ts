@@ -14,8 +14,13 @@ interface ScrubReport {
 
 /** Slow enough not to affect other users of the disk. */
 const bytesPerSecond = 32 << 20
+/** Node's timers are limited to 24.8 days. */
+const maxTimerMs = 2 ** 31 - 1
+/** Its multiples spread evenly, so the brokers of a cluster scrub at different times. */
+const goldenRatio = 0.618
 
 export class Scrubber {
+  private readonly brokerId: number
   private readonly dataFolder: string
   private readonly log: Log
   private readonly pool: JobPool
@@ -32,19 +37,23 @@ export class Scrubber {
     onDamagedSegments: (count: number) => void,
   ) {
     this.onDamagedSegments = onDamagedSegments
+    this.brokerId = config.brokerId
     this.dataFolder = dataFolder
     this.log = log
     this.pool = pool
     this.schedule(config.scrubIntervalMs)
   }
 
-  /** Restarts the timer with this interval. 0 disables scrubbing. */
+  /** Scrubs are due at fixed times of the calendar, so restarts don't put them off. 0 disables scrubbing. */
   schedule(intervalMs: number): void {
-    clearInterval(this.timer)
+    clearTimeout(this.timer)
     if (intervalMs === 0) return
-    // Node's timers are limited to 24.8 days, so a longer interval is capped.
-    this.timer = setInterval(() => void this.run(), Math.min(intervalMs, 2 ** 31 - 1))
-    this.timer.unref()
+    const waitMs = intervalMs - ((Date.now() + Math.floor(this.brokerId * goldenRatio * intervalMs)) % intervalMs)
+    const next = (): void => {
+      if (waitMs <= maxTimerMs) void this.run()
+      this.schedule(intervalMs)
+    }
+    this.timer = setTimeout(next, Math.min(waitMs, maxTimerMs)).unref()
   }
 
   /** Scrubs once, unless a scrub is running. */
@@ -73,7 +82,7 @@ export class Scrubber {
   }
 
   stop(): void {
-    clearInterval(this.timer)
+    clearTimeout(this.timer)
     this.running?.abort()
   }
 }
