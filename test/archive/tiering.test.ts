@@ -179,7 +179,7 @@ describe('a tiered topic', () => {
     expect(await one.read('large')).to.deep.equal(numbered(0, 100))
     const cache = `${stage.folder}/one/cache`
     const sizeOf = (name: string) => statSync(`${cache}/${name}`, { throwIfNoEntry: false })?.size ?? 0
-    const cachedBytes = () => readdirSync(cache).reduce((sum, name) => sum + sizeOf(name), 0)
+    const cachedBytes = () => readdirSync(cache, { recursive: true }).reduce((sum, name) => sum + sizeOf(name), 0)
     await until(() => cachedBytes() <= 64 << 20)
     expect(cachedBytes()).to.be.above(32 << 20)
   })

@@ -8,6 +8,7 @@ import type { Row } from '#core/archive/catalog.js'
 import type { ArchiveCounters } from '#core/archive/worker-messages.js'
 import { Account } from '#core/frontend/fair/account.js'
 import { AsyncGate } from '#core/frontend/shards/async-gate.js'
+import { offsetIndexOf, segmentFileName } from '#core/storage/log/index-format.js'
 import type { CachedChunk } from '#core/threads/mailbox/archive-messages.js'
 import { batchesIn } from './batches.js'
 import { pooledHashOf } from './blob-format.js'
@@ -118,15 +119,8 @@ export class ChunkCache {
   }
 
   private store(partitionId: number, { baseOffset, endOffset, maxTimeMs }: Row, slot: Slot, bytes: Uint8Array): void {
-    const path = `${this.folder}/${this.nextFile++}.log`
-    mkdirSync(this.folder, { recursive: true })
     this.evict(slot.sizeBytes, 0)
-    try {
-      writeFileSync(path, bytes)
-    } catch (error) {
-      rmSync(path, { force: true })
-      throw error
-    }
+    const path = writeSegment(`${this.folder}/${this.nextFile++}`, bytes)
     this.usedBytes += slot.sizeBytes
     slot.chunk = { partitionId, baseOffset, endOffset, maxTimeMs, path, sizeBytes: bytes.length }
     this.host.logs.tell(partitionId, { kind: 'chunkCached', chunk: slot.chunk })
@@ -143,7 +137,7 @@ export class ChunkCache {
       this.usedBytes -= sizeBytes
       logs.tell(chunk.partitionId, { kind: 'chunkEvicted', chunk })
       // A read that the shard has already answered still finds the file.
-      void clock.sleep(100).then(() => rmSync(chunk.path, { force: true }))
+      void clock.sleep(100).then(() => rmSync(dirname(chunk.path), { recursive: true, force: true }))
     }
     return this.usedBytes <= maxBytes
   }
@@ -154,6 +148,29 @@ export class ChunkCache {
     const spareBytes = bavail * bsize - 2 * ((diskReserveBytes || 1 << 30) + journalMemoryBytes)
     return Math.min(archiveCacheBytes, Math.max(leastBytes, this.usedBytes + spareBytes))
   }
+}
+
+/** Writes the batches into a new folder, and returns their file. The index vouches for each batch's base offset. */
+export function writeSegment(folder: string, bytes: Uint8Array): string {
+  const batches = Array.from(batchesIn(bytes), ({ position, baseOffset, lastOffset }) => ({
+    position,
+    baseOffset,
+    lastOffset,
+  }))
+  const { baseOffset } = batches[0]!
+  // Only the empty batches of a leap can take a chunk beyond what an index holds.
+  const listed = batches.filter(({ lastOffset }) => lastOffset - baseOffset < 2 ** 31)
+  const index = offsetIndexOf(listed.map(({ position, lastOffset }) => [position, lastOffset - baseOffset]))
+  const path = `${folder}/${segmentFileName(baseOffset, 'log')}`
+  mkdirSync(folder, { recursive: true, mode: 0o750 })
+  try {
+    writeFileSync(`${folder}/${segmentFileName(baseOffset, 'index')}`, index, { mode: 0o640 })
+    writeFileSync(path, bytes, { mode: 0o640 })
+  } catch (error) {
+    rmSync(folder, { recursive: true, force: true })
+    throw error
+  }
+  return path
 }
 
 /** After `backup reset`, a chunk may go on with records that the log has lost, at offsets that now hold others. */

@@ -1,6 +1,6 @@
 /**
  * The scrubber: reads every sealed segment and its indexes, so that damage is found before somebody needs the data.
- * Runs on: job workers. Touches: segment files, reading; goes easy on the disk.
+ * Runs on: job workers. Touches: segment files, reading; indexes that lack entries beside gaps.
  *
  * The shards keep running during a scrub. Segments that retention or a deletion has removed are skipped. A segment that
  * looks damaged is checked again if it is still there unchanged.
@@ -11,6 +11,7 @@ import { isDeletedFolder } from '../shared/deleted-folders.js'
 import { type Disk, systemErrorCode } from '../shared/disk.js'
 import { isSwapping } from '../shared/segmented-log/segment-swap.js'
 import { type Damage, type SegmentToVerify, verifySegment } from '../shared/segmented-log/verify.js'
+import { addIndexEntries } from './gap-entries.js'
 
 export interface ScrubReport {
   readonly segments: number
@@ -65,7 +66,17 @@ function damagesOf(disk: Disk, segment: SegmentToVerify, pause: Pause): Damage[]
   const pathOf = (kind: 'log' | 'index' | 'timeindex'): string =>
     `${segment.folder}/${segmentFileName(segment.baseOffset, kind)}`
   try {
-    return verifySegment(disk, segment, pause)
+    const index = disk.open(pathOf('index'), 'read-write')
+    try {
+      // If compaction replaces the segment after this look, the open index loses its name, so writing it is harmless.
+      const isSwapped = isSwapping(disk.list(segment.folder))
+      const gapEntries = new Map<number, number>()
+      const damages = verifySegment(disk, segment, pause, gapEntries)
+      if (damages.length === 0 && !isSwapped) addIndexEntries(disk, index, gapEntries)
+      return damages
+    } finally {
+      disk.close(index)
+    }
   } catch (error) {
     if (!StreamBusError.is(error)) throw error
     const missing = (['log', 'index', 'timeindex'] as const).map(pathOf).filter((path) => !disk.exists(path))

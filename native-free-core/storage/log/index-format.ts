@@ -127,5 +127,15 @@ export function parseSegmentFileName(name: string): { baseOffset: number; kind: 
   return Number.isSafeInteger(baseOffset) ? { baseOffset, kind: match[2] as SegmentFileKind } : undefined
 }
 
+/** The bytes of an offset index. Positions must ascend. */
+export function offsetIndexOf(entries: readonly (readonly [position: number, relativeOffset: number])[]): Uint8Array {
+  const view = new DataView(new ArrayBuffer(entries.length * offsetEntryBytes))
+  for (const [index, [position, relativeOffset]] of entries.entries()) {
+    view.setInt32(index * offsetEntryBytes, relativeOffset)
+    view.setInt32(index * offsetEntryBytes + 4, position)
+  }
+  return new Uint8Array(view.buffer)
+}
+
 export const partitionMetadataFileName = 'partition.metadata'
 export const leaderEpochFileName = 'leader-epoch-checkpoint'

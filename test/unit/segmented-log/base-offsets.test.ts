@@ -2,10 +2,16 @@
  * Damage to a batch's base offset, which no checksum covers: every reader reports it, and none takes it for a gap.
  * Runs on: the test process, on a disk in memory.
  */
+import { mkdtempSync, rmSync, statSync } from 'node:fs'
+import { tmpdir } from 'node:os'
 import { expect } from 'chai'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { forEachBatch, type RecordBatchView, RecordReader } from '#core/storage/log/record-batch.js'
-import type { Disk } from '#workers/shared/disk.js'
+import { writeSegment } from '#workers/archive/chunk-cache.js'
+import { scrub } from '#workers/jobs/scrub.js'
+import { SegmentReader } from '#workers/read/segment-reader.js'
+import { createDisk, type Disk } from '#workers/shared/disk.js'
+import { writeWhole } from '#workers/shared/segmented-log/replaced-files.js'
 import { SegmentedLog } from '#workers/shared/segmented-log/segmented-log.js'
 import { CompactingTopic } from '../../support/compacting-topic.js'
 import {
@@ -94,6 +100,15 @@ describe("damage to a batch's base offset", () => {
     'a log without gaps': plainLog,
     'a compacted log': () => compactedLog([0, 5, 9, 10, 11, 13, 20]),
     'a compacted log that begins with a gap': () => compactedLog([3, 4, 8, 22]),
+    'a log that was compacted without entries beside its gaps, after a scrub'() {
+      const { disk, log } = compactedLog([0, 5, 9, 10, 11, 13, 20])
+      const path = log.segmentFor(0)!.path.replace(/log$/, 'index')
+      const entries = fileBytes(disk, path)
+      writeWhole(disk, path, entries.subarray(8, 16))
+      expect(scrub(disk, '/data', Infinity)).to.deep.include({ segments: 1, damages: [] })
+      expect(fileBytes(disk, path)).to.deep.equal(entries)
+      return { disk, log }
+    },
   }
   for (const [kind, make] of Object.entries(logs)) {
     for (const [who, read] of Object.entries(readers)) {
@@ -107,6 +122,28 @@ describe("damage to a batch's base offset", () => {
       })
     }
   }
+
+  it('stops a consumer in a tiered chunk, whose cached file other users cannot read', () => {
+    const [disk, cache, first] = [createDisk(), mkdtempSync(`${tmpdir()}/streambus-cache-`), 5e9]
+    const bytes = Buffer.concat([0, 5, 6, 20].map((offset) => makeBatch({ baseOffset: first + offset })))
+    const path = writeSegment(`${cache}/1`, bytes)
+    const read = (offset: number): number => {
+      const reader = new SegmentReader(disk)
+      const wanted = { offset, maxBytes: 4096, endPosition: bytes.length, endOffset: 0, highWatermark: 2 * first }
+      try {
+        return reader.read(reader.find(path, 1, wanted), new DataView(new ArrayBuffer(4096)), 0)
+      } finally {
+        for (const nowMs of [0, 1e4, 2e4]) reader.tidy(nowMs)
+      }
+    }
+    try {
+      expect([path, `${cache}/1`].map((one) => statSync(one).mode & 0o007)).to.deep.equal([0, 0])
+      expect(read(first)).to.equal(bytes.length)
+      withEachDamage(disk, `${cache}/1`, (offset, what) => expect(() => read(offset), what).to.throw(StreamBusError))
+    } finally {
+      rmSync(cache, { recursive: true })
+    }
+  })
 
   it('gives no wrong offset for a time', () => {
     const { disk, log } = plainLog()

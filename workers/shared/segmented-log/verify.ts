@@ -34,8 +34,14 @@ export interface SegmentToVerify {
 
 /**
  * Returns the first damage in each file. `pause` is called with the size of each read, to limit the load on the disk.
+ * `gapEntries` gets the relative last offsets of the batches beside gaps, by position.
  */
-export function verifySegment(disk: Disk, segment: SegmentToVerify, pause?: (bytes: number) => void): Damage[] {
+export function verifySegment(
+  disk: Disk,
+  segment: SegmentToVerify,
+  pause?: (bytes: number) => void,
+  gapEntries = new Map<number, number>(),
+): Damage[] {
   const path = `${segment.folder}/${segmentFileName(segment.baseOffset, 'log')}`
   const checks = segment.isSealed ? [offsetIndexCheck(disk, segment), timeIndexCheck(disk, segment)] : []
   const file = disk.open(path, 'read')
@@ -45,7 +51,7 @@ export function verifySegment(disk: Disk, segment: SegmentToVerify, pause?: (byt
       pause?.(count)
       return count
     }
-    const damage = verifyLog(disk, path, segment, read, checks)
+    const damage = verifyLog(disk, { ...segment, path }, read, checks, gapEntries)
     return damage === undefined ? checks.flatMap((check) => check.finish()) : [damage]
   } finally {
     disk.close(file)
@@ -54,20 +60,27 @@ export function verifySegment(disk: Disk, segment: SegmentToVerify, pause?: (byt
 
 function verifyLog(
   disk: Disk,
-  path: string,
-  segment: SegmentToVerify,
+  segment: SegmentToVerify & { readonly path: string },
   read: ReadAt,
   checks: readonly IndexCheck[],
+  gapEntries: Map<number, number>,
 ): Damage | undefined {
+  const { path } = segment
   const scan = new BatchScanner(256 * 1024).over(read, 0, segment.sizeBytes, 'crc')
-  const offsets = new OffsetCheck(disk, { ...segment, path, endOffset: 0 })
+  const offsets = new OffsetCheck(disk, { ...segment, endOffset: 0 })
   let expected = segment.baseOffset
+  let previousPosition = -1
   while (scan.advance()) {
     const { batch, position } = scan
     // Compaction leaves gaps, but not at a segment's end.
     if (batch.baseOffset < expected) {
       return { path, position, what: `starts at offset ${batch.baseOffset}, not ${expected}` }
     }
+    if (batch.baseOffset > expected) {
+      if (previousPosition >= 0) gapEntries.set(previousPosition, expected - 1 - segment.baseOffset)
+      gapEntries.set(position, batch.lastOffset - segment.baseOffset)
+    }
+    previousPosition = position
     expected = batch.lastOffset + 1
     if (!offsets.accepts(position, batch.baseOffset, expected, scan.nextBaseOffset())) {
       return { path, position, what: damagedOffset }
