@@ -191,13 +191,16 @@ export class StreamMachine implements StreamHolder {
   private create(hot: HotStream, command: commands.OwnedCreate): Outcome {
     const { contentType, messages, fork, grant, owner } = command
     const { partitionId, config } = this.log
-    const replaced = hot.stream
-    if (this.streamCounts.countOf(owner) - Number(replaced?.state.owner === owner) >= config.maxStreamsPerPrincipal) {
+    if (hot.stream !== undefined) {
+      const what = 'an earlier stream of this name looks expired, but the broker keeps it while it doubts its clock'
+      const remedy = 'Use another name, or try again later. `streambus doctor` says for how long expiry waits.'
+      throw new StreamBusError('COORDINATOR_NOT_AVAILABLE', what, { remedy })
+    }
+    if (this.streamCounts.countOf(owner) >= config.maxStreamsPerPrincipal) {
       const what = `this token has reached max.streams.per.principal (${config.maxStreamsPerPrincipal}) in a partition`
       throw new StreamBusError('TOO_MANY_STREAMS', what)
     }
     if (fork !== undefined && (grant === undefined || !this.reserved.has(grant.forkId))) return this.reserve()
-    if (replaced !== undefined) this.write(hot, rules.afterDelete(replaced), 'expiry')
     const { logEndOffset } = this.log
     const first: StreamState = {
       life: 'live',

@@ -55,20 +55,20 @@ describe('a stream that is due while expiry is on hold', () => {
     expect(await streams.head('a')).to.equal('missing')
   })
 
-  it("is replaced by a create, also at its owner's limit", async () => {
-    streams.config.maxStreamsPerPrincipal = 1
+  it('is not replaced by a create before the hold ends, because the clock may be wrong', async () => {
     restart(nightMs)
-    await streams.sweep()
+    expect(await streams.create('a', ttl)).to.equal('COORDINATOR_NOT_AVAILABLE')
+    restart(-nightMs)
+    expect(await streams.stateOf('a')).to.include({ life: 'live', position: 2 })
+    streams.nowMs += nightMs
     expect(await streams.create('a', ttl)).to.equal('created')
-    expect([(await streams.stateOf('a')).position, streams.machine.streamCounts.total]).to.deep.equal([0, 1])
   })
 
-  it('is not replaced by a fork whose source is missing, and cannot be forked', async () => {
+  it('cannot be forked', async () => {
     const { firstOffset, position } = await streams.stateOf('a')
     const fork = { key: 'a', firstOffset, position }
     restart(nightMs)
     expect(await streams.create('b', { fork })).to.equal('sourceMissing')
-    expect(await streams.create('a', { fork: { ...fork, key: 'none' } })).to.equal('sourceMissing')
     restart(-nightMs)
     expect(await streams.head('a')).to.equal('found')
   })
@@ -90,6 +90,7 @@ describe('a stream that is due while expiry is on hold', () => {
     restart(nightMs)
     await streams.sweep()
     expect([await streams.head('a'), await streams.head('b')]).to.deep.equal(['deleted', 'missing'])
+    streams.mayExpire = true
     await streams.create('b')
     expect(await streams.head('a')).to.equal('missing')
   })
