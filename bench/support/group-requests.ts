@@ -45,10 +45,10 @@ export class FakeTopics implements TopicView {
   }
 
   /** Creates the topic, or gives it more partitions. Returns its id. */
-  set(name: string, partitionCount: number): Uuid {
+  set(name: string, partitionCount: number, configs: TopicImage['configs'] = {}): Uuid {
     const topicId = this.byName.get(name)?.topicId ?? uuidOf(++this.lastId)
     const partitions = Array.from({ length: partitionCount }, (_, partition) => ({ partition }) as PartitionImage)
-    const image = { topicId, name, configs: {}, partitions }
+    const image = { topicId, name, configs, partitions }
     this.byName.set(name, image)
     this.byId.set(topicId, image)
     return topicId

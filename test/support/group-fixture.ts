@@ -92,6 +92,7 @@ export class GroupFixture {
   coordinator: GroupCoordinator
   nowMs = 1_700_000_000_000
   steadyMs = 1000
+  budget!: SharedBudget
   principal = 'p'
   readable: readonly string[] = ['*']
   /** Bytes of records of the last call. */
@@ -112,8 +113,8 @@ export class GroupFixture {
 
   private created(): GroupCoordinator {
     const { largestBatchBytes = Number.POSITIVE_INFINITY, ...config } = this.options
-    const room = new SharedBudget(groupRoomBytes)
-    return new GroupCoordinator(this.topics, room, brokerConfigOf(config), () => largestBatchBytes)
+    this.budget = new SharedBudget(groupRoomBytes)
+    return new GroupCoordinator(this.topics, this.budget, brokerConfigOf(config), () => largestBatchBytes)
   }
 
   /** Asks, and lets long work go on until the answer is there. */

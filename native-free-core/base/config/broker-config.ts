@@ -247,8 +247,9 @@ export const brokerConfigTable = {
   transactionalIdExpirationMs: integerRow(7 * dayMs, 1000, 36_500 * dayMs, 'ms',
     'The broker forgets a transactional id that has had no transaction for this long. It forgets the longest-idle '
     + 'ids earlier if new ones need their memory.'),
-  offsetsRetentionMs: integerRow(7 * dayMs, 1000, 36_500 * dayMs, 'ms',
-    'The committed offsets of a group expire when it has had no members and no commits for this long.'),
+  offsetsRetentionMs: integerRow(36_500 * dayMs, 1000, 36_500 * dayMs, 'ms',
+    'The committed offsets of a group expire when it has had no members and no commits for this long. The group then '
+    + 'begins like a new one, and repeats or skips records.'),
   compactionCheckIntervalMs: integerRow(15_000, 10, dayMs, 'ms',
     'How often the broker looks for partitions to compact.', whileRunning),
   compactionBytesPerSecond: integerRow(64 * MiB, 65_536, anyBytes, 'bytes',

@@ -32,6 +32,11 @@ export class SharedBudget {
     else this.shares.set(principal, share)
   }
 
+  /** True well before any principal has used up its half. */
+  get isCrowded(): boolean {
+    return this.taken >= this.size / 4
+  }
+
   /** Whether the principal must be refused any more of the budget, or of this `part` of it. */
   isFullFor(principal: string, part = 1): boolean {
     // Usage with no known owner may belong to this principal too.

@@ -90,6 +90,10 @@ export class GroupStore {
 
   // ---- budget
 
+  get isCrowded(): boolean {
+    return this.budget.isCrowded
+  }
+
   /** Whether the budget forbids the group to grow, or the principal to create it. */
   isFullFor(id: string, principal: string): boolean {
     return this.budget.isFullFor(this.groups.get(id)?.payer || principal)

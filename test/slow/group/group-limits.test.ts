@@ -11,7 +11,7 @@ describe('a coordinator of groups limits', () => {
   let fixture: GroupFixture
 
   beforeEach(() => {
-    fixture = new GroupFixture()
+    fixture = new GroupFixture({ offsetsRetentionMs: 7 * 86_400_000 })
     fixture.topics.set('orders', 1)
   })
 

@@ -15,7 +15,7 @@ describe('GroupCoordinator', () => {
   let orders: Uuid
 
   beforeEach(() => {
-    fixture = new GroupFixture()
+    fixture = new GroupFixture({ offsetsRetentionMs: 7 * 86_400_000 })
     orders = fixture.topics.set('orders', 4)
   })
 

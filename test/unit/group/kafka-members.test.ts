@@ -3,7 +3,6 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { brokerConfigOf } from '#core/base/config/broker-config.js'
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import type { Asked } from '#core/coordinators/common/kafka-messages.js'
 import { errorNameOf } from '#core/base/errors/error-table.js'
@@ -117,9 +116,11 @@ function passWhile(totalMs: number, stepMs: number, ...requests: (() => unknown)
   }
 }
 
+const offsetsRetentionMs = 7 * 86_400_000
+
 describe("Kafka's members", () => {
   beforeEach(() => {
-    fixture = new GroupFixture()
+    fixture = new GroupFixture({ offsetsRetentionMs })
     topicId = fixture.topics.set('orders', 4)
   })
 
@@ -214,11 +215,11 @@ describe("Kafka's members", () => {
       a.sync()
       a.commit()
       expect(errorOf(() => commit('', -1, 0))).to.equal('NON_EMPTY_GROUP')
-      passWhile(1.1 * brokerConfigOf().offsetsRetentionMs, 1_500_000, a.mustRejoin)
+      passWhile(1.1 * offsetsRetentionMs, 1_500_000, a.mustRejoin)
       a.leave()
-      fixture.pass(0.9 * brokerConfigOf().offsetsRetentionMs)
+      fixture.pass(0.9 * offsetsRetentionMs)
       expect(fixture.ask('FetchOffsets', { group, topicIds: [] }).offsets).to.have.length(1)
-      fixture.pass(0.2 * brokerConfigOf().offsetsRetentionMs)
+      fixture.pass(0.2 * offsetsRetentionMs)
       expect(fixture.coordinator.dump()).to.equal('')
     })
 

@@ -13,7 +13,7 @@ describe('groups with long names', () => {
   let fixture: GroupFixture
 
   beforeEach(() => {
-    fixture = new GroupFixture({ largestBatchBytes })
+    fixture = new GroupFixture({ largestBatchBytes, offsetsRetentionMs: 7 * 86_400_000 })
     fixture.topics.set('orders', 100)
   })
 

@@ -9,6 +9,33 @@ import { GroupFixture } from '../../support/group-fixture.js'
 const dayMs = 86_400_000
 
 describe('the retention of offsets', () => {
+  const commitTo = (fixture: GroupFixture, group: string, topicId: string) => {
+    const offsets = [{ topicId, partition: 0, offset: 5, leaderEpoch: -1, metadata: '' }]
+    fixture.ask('CommitOffsets', { group, memberId: '', memberEpoch: -1, offsets })
+  }
+  const groupsAfter = (fixture: GroupFixture, days: number) => {
+    fixture.pass(days * dayMs)
+    return fixture.ask('ListGroups', { prefix: '', after: '', limit: 0 }).groups.map(({ group }) => group)
+  }
+
+  it('keeps the position of a paused group by default', () => {
+    const fixture = new GroupFixture()
+    commitTo(fixture, 'paused', fixture.topics.set('orders', 1))
+    expect(groupsAfter(fixture, 400)).to.deep.equal(['paused'])
+  })
+
+  it('gives up the positions that have outlived their records once memory gets short', () => {
+    const fixture = new GroupFixture()
+    commitTo(fixture, 'of-events', fixture.topics.set('events', 1))
+    commitTo(fixture, 'of-table', fixture.topics.set('table', 1, { 'key.index': 'latest' }))
+    fixture.budget.take('others', fixture.budget.size / 4)
+    expect([13, 2, 400].map((days) => groupsAfter(fixture, days))).to.deep.equal([
+      ['of-events', 'of-table'],
+      ['of-table'],
+      ['of-table'],
+    ])
+  })
+
   it("follows offsetsRetentionMs, or a commit's own time if that is longer", () => {
     const fixture = new GroupFixture({ offsetsRetentionMs: 30 * dayMs })
     const offsets = [
@@ -18,17 +45,17 @@ describe('the retention of offsets', () => {
       const asked = { instanceId: '', commit: { group, memberId: '', memberEpoch: -1, offsets } }
       fixture.askKafka('commitAndKeep', { ...asked, retentionMs: days * dayMs })
     }
-    const groupsAfter = (days: number) => {
-      fixture.pass(days * dayMs)
-      return fixture.ask('ListGroups', { prefix: '', after: '', limit: 0 }).groups.map(({ group }) => group)
-    }
     commit('longer', 40)
     commit('shorter', 1)
     commit('usual', 40)
     commit('usual', 0)
     fixture.checkReplay()
     fixture.restart()
-    expect([29, 2, 10].map(groupsAfter)).to.deep.equal([['longer', 'shorter', 'usual'], ['longer'], []])
+    expect([29, 2, 10].map((days) => groupsAfter(fixture, days))).to.deep.equal([
+      ['longer', 'shorter', 'usual'],
+      ['longer'],
+      [],
+    ])
   })
 
   it("is stored in a tagged field of Kafka's record, which earlier releases skip", () => {
