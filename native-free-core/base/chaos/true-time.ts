@@ -11,6 +11,11 @@ export function keepTrueTime(read: (() => number) | undefined): void {
   readTrueMs = read
 }
 
+/** The timestamp for a record that a front end builds. */
+export function recordTimeMs(loop: { timeMs(): number }): number {
+  return Math.floor(trueTimeOr(loop.timeMs()))
+}
+
 /** Returns `wallMs` on a thread whose clock was never replaced. */
 export function trueTimeOr(wallMs: number): number {
   return readTrueMs === undefined ? wallMs : readTrueMs()

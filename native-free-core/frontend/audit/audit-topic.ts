@@ -2,6 +2,7 @@
  * Stores this broker's audit entries in the cluster's audit topic, one JSON record each, in order and at least once.
  * Runs on: main. Touches: the topic's leader, and the metadata to create the topic.
  */
+import { recordTimeMs } from '#core/base/chaos/true-time.js'
 import { encodeUtf8 } from '#core/base/bytes/utf8.js'
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
@@ -89,7 +90,7 @@ export class AuditTopic {
     this.isWriting = true
     while (this.pending.length > 0 && !this.isStopped) {
       const builder = new RecordBatchBuilder(1024)
-      for (const { key, value } of this.pending) if (builder.append(key, value, loop.timeMs()) >= batchBytes) break
+      for (const { key, value } of this.pending) if (builder.append(key, value, recordTimeMs(loop)) >= batchBytes) break
       const { recordCount } = builder
       try {
         await this.options.write(builder.finish())

@@ -5,6 +5,7 @@
  * It is written like any topic, but never waits: if there is no space, the sample is dropped. It is read once, when the
  * history is first requested after a start.
  */
+import { recordTimeMs } from '#core/base/chaos/true-time.js'
 import { decodeUtf8, encodeUtf8 } from '#core/base/bytes/utf8.js'
 import { isNumber, maybe, objectOf, oneOf, type Shape } from '#core/base/text/json-shape.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
@@ -84,7 +85,7 @@ export class HistoryLog implements ProduceOwner {
 
   private add(partitionId: number, entry: Entry): void {
     const { builder } = this
-    if (builder.append(null, encodeUtf8(JSON.stringify(entry)), this.options.timeMs()) >= fullBatchBytes) {
+    if (builder.append(null, encodeUtf8(JSON.stringify(entry)), recordTimeMs(this.options)) >= fullBatchBytes) {
       this.send(partitionId)
     }
   }

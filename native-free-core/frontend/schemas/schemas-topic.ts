@@ -2,6 +2,7 @@
  * The registry's log as an internal topic, which the first write creates.
  * Runs on: main. Touches: the metadata, the topic's leader.
  */
+import { recordTimeMs } from '#core/base/chaos/true-time.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { requireLevel } from '#core/cluster/metadata/feature-level.js'
 import { schemasTopicName } from '#core/cluster/metadata/internal-topics.js'
@@ -49,7 +50,7 @@ export function schemasTopic(services: BaseServices, warn: LogStore['warn']): Lo
       requireLevel(cluster.image(), 7, 'the schema registry')
       await topics.ensure(schemasTopicName)
       const builder = new RecordBatchBuilder(0)
-      builder.append(key, value, Math.floor(loop.timeMs()))
+      builder.append(key, value, recordTimeMs(loop))
       return produceOwnBatch(services, partitionId(), builder.finish())
     },
     async trim(offset) {
