@@ -4,8 +4,7 @@
  */
 import { useSignal } from '@preact/signals'
 import { keyIndexModeOf } from '#core/base/config/topic-config.js'
-import { retentionLimitsOf } from '#core/frontend/keys/retention-warning.js'
-import { address, hrefOf, keep } from '../frame/address.js'
+import { address, keep } from '../frame/address.js'
 import { client, may } from '../frame/session.js'
 import { Button, Command, commandLine } from '../parts/button.js'
 import { Answered, Notice, Problem } from '../parts/notice.js'
@@ -26,7 +25,8 @@ function NoIndex({ topic, done }: { topic: string; done(): void }) {
       })
   const text =
     'With an index, you can look up the latest value of any key: here, over HTTP and in the client. The broker ' +
-    'builds it in the background, from the records that the topic already has.'
+    'builds it in the background, from the records that the topic already has. Unless the topic has a retention ' +
+    'of its own, it then keeps the latest record of each key for good.'
   return (
     <Notice title="This topic has no key index" text={text}>
       {may('alterConfigs', 'topic', topic) && (
@@ -66,12 +66,6 @@ export function Keys({ topic }: { topic: string }) {
                 value={prefix}
                 onInput={(event) => keep('prefix', event.currentTarget.value)}
               />
-              {retentionLimitsOf(description.configs).length > 0 && (
-                <p class="warn">
-                  <a href={hrefOf(['topics', topic, 'configuration'])}>Retention</a> will delete keys that aren't
-                  written again
-                </p>
-              )}
             </div>
             <KeyTable key={description.topicId} topic={description} prefix={prefix} />
           </>

@@ -15,6 +15,7 @@ import { hasLevel9 } from '#core/cluster/metadata/feature-level.js'
 import { isAuditTopic } from '#core/cluster/metadata/internal-topics.js'
 import type { MetadataImage, TopicImage } from '#core/cluster/metadata/metadata-image.js'
 import type { TableName } from '#core/cluster/metadata/rows.js'
+import type { Hold } from '#core/coordinators/common/holds.js'
 import type { PointSummary, RecordCount } from './archive-api.js'
 
 /** An object of the store, or a part of a pack. */
@@ -71,6 +72,8 @@ export interface PartitionEntry {
   readonly rewritten?: { readonly number: number; readonly endOffset: number } | undefined
   /** The log isn't compacted any more, and is uploaded again. Tiering waits until its chunks reach this offset. */
   readonly uncompactedEnd?: number | undefined
+  /** What compaction or thinning must keep for readers. Without it, a standby keeps everything. */
+  readonly hold?: Hold | undefined
 }
 
 export interface CatalogTopic {

@@ -6,7 +6,7 @@ import type { BrokerConfig } from '#core/base/config/broker-config.js'
 import type { ReasonFields } from '#core/base/errors/error-reasons.js'
 import type { Holder } from '#core/cluster/placement/replica-role.js'
 import type { MetadataCommand } from '#core/cluster/metadata/metadata-command.js'
-import type { ArchiveQuestion, FromArchive } from '#core/threads/mailbox/archive-messages.js'
+import type { ArchiveQuestion, FromArchive, PrimaryHold } from '#core/threads/mailbox/archive-messages.js'
 import type { ArchiveStatus } from './archive-api.js'
 import type { RegistryCopy } from '#core/wire/schemas/registry-rows.js'
 
@@ -80,7 +80,7 @@ export type ToArchiveWorker =
 
 export type FromArchiveWorker =
   | CallMessage<MainTask>
-  | { readonly kind: 'toShard'; readonly shard: number; readonly message: FromArchive }
+  | { readonly kind: 'toShard'; readonly shard: number; readonly message: FromArchive | PrimaryHold }
   | { readonly kind: 'report'; readonly report: ArchiveReport }
   /** The thread can't start. */
   | { readonly kind: 'failed'; readonly code: number; readonly message: string; readonly remedy: string }

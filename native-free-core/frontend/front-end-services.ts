@@ -5,7 +5,7 @@
 import type { BrokerConfig } from '#core/base/config/broker-config.js'
 import { type ErrorName, errorNameOf, errorTable } from '#core/base/errors/error-table.js'
 import { topicCodecOf } from './compression/topic-codec.js'
-import { isCompacted } from '#core/base/config/topic-config.js'
+import { anyKeys, type KeyRules, keyRulesOf } from '#core/storage/log/key-rules.js'
 import { BatchRefusalError } from '#core/base/errors/batch-refusal-error.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { KeyIndex, type KeyTarget } from './keys/key-index.js'
@@ -126,9 +126,12 @@ export class BaseServices<Context extends BaseOperationContext = BaseOperationCo
     this.transactions = new TransactionProxy(context, this.groups)
     this.transactionalWrites = new TransactionalWrites(context, this.transactions)
     const { loop, router, codecs } = context
-    const needsKeys = (id: number) => isCompacted(context.cluster.image().partitionById(id)?.topic.configs ?? {})
+    const keysOf = (id: number): KeyRules => {
+      const place = context.cluster.image().partitionById(id)
+      return place === undefined ? anyKeys : keyRulesOf(place.topic, place.partition.partition)
+    }
     const thread = { turns: router.turns, nowMs: loop.nowMs }
-    this.packed = new PackedBatches(thread, router.waitingBudget, () => router.flushShards(), codecs, needsKeys)
+    this.packed = new PackedBatches(thread, router.waitingBudget, () => router.flushShards(), codecs, keysOf)
     this.packed.tracer = router.tracer
     this.packed.times = {
       nowMs: () => loop.timeMs(),

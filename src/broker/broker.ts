@@ -228,6 +228,7 @@ export class Broker implements ClusterAccess {
     this.gateway = await Gateway.open(this.gatewayOptions(fleet, security, openFiles))
     this.leaderJobs = new LeaderJobs(this.gateway.services, {
       warn: (message) => log.warn(message),
+      reportNeeds: (report) => fleet.sendNeeds(report),
       historyIntervalMs: this.around.testHooks?.historyIntervalMs,
     })
     this.gateway.onTick = () => {
@@ -656,9 +657,11 @@ export class Broker implements ClusterAccess {
    * Resolves when every shard has applied the change, including the shards of other brokers that answer in time.
    * @internal
    */
-  change(command: MetadataCommand): Promise<CommandValue> {
+  async change(command: MetadataCommand): Promise<CommandValue> {
     if (command.type === 'deleteTopic' && this.archive !== undefined) return this.archive.deleteTopic(command)
-    return this.changes!.change(command)
+    if (command.type !== 'addPartitions' && command.type !== 'alterTopicConfig') return this.changes!.change(command)
+    const { guarded } = await import('./table-guard.js')
+    return this.changes!.change(await guarded(this.gateway!.services, command))
   }
 
   /** @internal */

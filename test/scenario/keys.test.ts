@@ -66,7 +66,7 @@ describe('a topic by key', () => {
     expect(workers).to.have.length(0)
     await client.admin().alterTopicConfig('old', { 'key.index': 'latest' })
     expect(await http.ok(`GET ${keys}/k7`)).to.equal(207)
-    expect(warnings.join()).to.contain('Retention will delete the keys of old')
+    expect(warnings).to.deep.equal([])
     expect((await allOf(`${keys}?limit=30`)).map(({ key }) => key)).to.deep.equal(
       upTo(100)
         .map((id) => `k${id}`)

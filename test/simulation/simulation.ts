@@ -95,6 +95,7 @@ export class Simulation {
       shortWriteChance: this.plan.faults.has('short writes') ? 0.2 : 0,
       ...options.disk,
     })
+    this.disk.nowMs = () => this.world.nowMs + this.world.wallOffsetMs
     // As the data folder is opened before anything else.
     for (const name of ['journals', 'topics']) this.disk.makeFolder(`/data/${name}`)
     for (const path of ['/data', '/']) this.disk.syncFolder(path)

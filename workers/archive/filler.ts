@@ -85,6 +85,12 @@ export class Filler {
         return { topic: topic!, partition, entry, finalEnd: ends?.[number] }
       })
     })
+    for (const {
+      partition: { partitionId },
+      entry: { hold },
+    } of fills) {
+      if (hold !== undefined) host.logs.tell(partitionId, { kind: 'primaryHold', partitionId, hold })
+    }
     const cuts = await Promise.allSettled(fills.map(({ partition }) => host.logs.cut(partition.partitionId)))
     const untilMs = host.clock.steadyMs() + fillBudgetMs
     const partitions: [number, number, boolean][] = []

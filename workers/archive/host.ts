@@ -8,7 +8,7 @@ import type { Uuid } from '#core/base/bytes/uuid.js'
 import type { BrokerConfig } from '#core/base/config/broker-config.js'
 import type { MetadataCommand } from '#core/cluster/metadata/metadata-command.js'
 import type { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
-import type { ArchivedEnd, Cut, FromArchive } from '#core/threads/mailbox/archive-messages.js'
+import type { ArchivedEnd, Cut, FromArchive, PrimaryHold } from '#core/threads/mailbox/archive-messages.js'
 import type { BackgroundBudget } from '#core/threads/mailbox/background-budget.js'
 import type { RegistryCopies } from '#core/wire/schemas/registry-rows.js'
 
@@ -23,7 +23,7 @@ export interface Logs {
   append(partitionId: number, batches: readonly Uint8Array[]): Promise<void>
   trim(partitionId: number, offset: number): Promise<void>
   /** Sends a message to the partition's shard. */
-  tell(partitionId: number, message: FromArchive): void
+  tell(partitionId: number, message: FromArchive | PrimaryHold): void
   tellEnds(ends: readonly ArchivedEnd[]): void
 }
 

@@ -27,10 +27,9 @@ function configOf({ topic }: Source, changes: Configs) {
 }
 
 function keptBytes(source: Source, changes: Configs, timeMs: number): number {
-  const { totalRetentionMs, totalRetentionBytes, isTiered } = configOf(source, changes)
+  const { totalRetentionMs, totalRetentionBytes } = configOf(source, changes)
   const fromMs = totalRetentionMs < 0 ? -Infinity : timeMs - totalRetentionMs
-  // In a log that is filled anew, the time of untimed records begins again.
-  const isKept = (row: Row): boolean => expiryTimeOf(row) >= fromMs || (row.untimedMs !== undefined && !isTiered)
+  const isKept = (row: Row): boolean => Math.max(expiryTimeOf(row), row.uploadedMs ?? -1) >= fromMs
   return source.topic.partitions.reduce((sum, { pages, chunks, tail }) => {
     const sizeBytes = bytesOf([...pages, ...chunks, ...tail].filter(isKept))
     return sum + (totalRetentionBytes < 0 ? sizeBytes : Math.min(sizeBytes, totalRetentionBytes))
@@ -41,7 +40,10 @@ function keptBytes(source: Source, changes: Configs, timeMs: number): number {
 export function expiryOf(source: Source, request: RestoreRequest, nowMs: number): Expiry | undefined {
   const { name } = source.topic
   const changes = configsFor(request, name)
-  const share = 1 - keptBytes(source, changes, nowMs) / keptBytes(source, {}, source.catalog.head.timeMs)
+  const pointMs = source.catalog.head.timeMs
+  // Restored records are written again, so their retention starts over. A tiered topic keeps its old chunks.
+  const hasAged = request.from === undefined && configOf(source, changes).isTiered
+  const share = 1 - keptBytes(source, changes, hasAged ? nowMs : pointMs) / keptBytes(source, {}, pointMs)
   if (!(share > 0.01)) return undefined
   const { totalRetentionMs, totalRetentionBytes } = configOf(source, changes)
   const limits = [

@@ -16,6 +16,7 @@ import {
   type Cut,
   cutFields,
   type FromArchive,
+  type PrimaryHold,
 } from '#core/threads/mailbox/archive-messages.js'
 import { ArchiveRequest, RequestType, UnreadReply } from '#core/threads/mailbox/shard-frames.js'
 import { eventLoop } from '../shared/event-loop.js'
@@ -120,7 +121,7 @@ export class ShardLogs implements Logs {
     })
   }
 
-  tell(partitionId: number, message: FromArchive): void {
+  tell(partitionId: number, message: FromArchive | PrimaryHold): void {
     this.post({ kind: 'toShard', shard: this.router.shardNumberOf(partitionId), message })
   }
 

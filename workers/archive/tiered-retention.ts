@@ -27,8 +27,9 @@ export async function tieredStartOf(
   const sizeBytes = bytesOf([...entry.pages, ...entry.chunks, ...tail])
   let excessBytes = totalRetentionBytes < 0 ? -1 : sizeBytes - totalRetentionBytes
   let start = entry.start
+  const expiredMs = Math.min(nowMs - totalRetentionMs, cut.heldMs)
   const isExpired = async (row: Row): Promise<boolean> =>
-    totalRetentionMs >= 0 && (await timeOf(objects, entry, row)) < nowMs - totalRetentionMs
+    totalRetentionMs >= 0 && row.endOffset <= cut.heldOffset && (await timeOf(objects, entry, row)) < expiredMs
   if (start >= cut.start || (totalRetentionBytes < 0 && totalRetentionMs < 0)) return start
   // The first page may begin with chunks below the start, which its size includes.
   for await (const row of objects.chunks(entry, 0)) {
@@ -40,9 +41,9 @@ export async function tieredStartOf(
   return start
 }
 
-/** The time from which retention.ms counts. As in a segment, that includes the markers. */
+/** The time from which retention.ms counts. As in a segment, that includes the markers and the time of the write. */
 async function timeOf(objects: Objects, entry: PartitionEntry, row: Row): Promise<number> {
-  const timeMs = Math.max(expiryTimeOf(row), row.markerMs ?? -1)
+  const timeMs = Math.max(expiryTimeOf(row), row.markerMs ?? -1, row.uploadedMs ?? -1)
   if (timeMs < Infinity) return timeMs
   // A row of 0.18 without a time has either no records, or untimed ones that are older than every later upload.
   if (!mayHaveRecords.has(row)) mayHaveRecords.set(row, await objects.payload(row).then(holdsRecords, () => true))

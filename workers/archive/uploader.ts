@@ -26,7 +26,7 @@ import { sealingKeyId } from './blob-format.js'
 import type { ArchiveHost } from './host.js'
 import { assertUpload, checkInvariants } from './invariants.js'
 import { PackWriter } from './pack-writer.js'
-import { type CutPartition, maxTailRows, PartitionUpload, type UploadRound } from './partition-upload.js'
+import { type CutPartition, isCompactable, maxTailRows, PartitionUpload, type UploadRound } from './partition-upload.js'
 import { problemOf } from './refusal.js'
 import { bytesBefore, rekeyed } from './rekey.js'
 import { Rewriter } from './rewriter.js'
@@ -71,6 +71,13 @@ const maxSpareMs = 2000
 const maxProblems = 5
 /** A throttled upload may make up for a timer that was this late. */
 const timerSlackMs = 4
+
+/** Returns the same entry if it has the cut's hold, so that an idle partition stays out of the point. */
+function withHold(entry: PartitionEntry, { config, cut }: CutPlace): PartitionEntry {
+  const { heldOffset, heldMs, heldTombstoneOffset } = cut
+  const hold = isCompactable(config) ? { heldOffset, heldMs, heldTombstoneOffset } : undefined
+  return JSON.stringify(hold) === JSON.stringify(entry.hold) ? entry : { ...entry, hold }
+}
 
 export class Uploader {
   private readonly host: ArchiveHost
@@ -209,7 +216,7 @@ export class Uploader {
   ): Promise<[PartitionEntry, number | undefined]> {
     if (uploaded.state === 'diverged') return [uploaded, undefined]
     const rewritten = catalog === undefined ? uploaded : await this.rewriter.step(round, catalog.head, place, uploaded)
-    const entry = await round.objects.paged(rewritten, round.number)
+    const entry = withHold(await round.objects.paged(rewritten, round.number), place)
     // A shard may still go by the chunks that were replaced, and trims its log once the partition has a start.
     const isReplacing = entry.chunkedEnd < (entry.uncompactedEnd ?? 0)
     if (!place.config.isTiered || place.cut.isTiered === 0 || isReplacing) return [entry, undefined]

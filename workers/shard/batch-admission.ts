@@ -9,6 +9,7 @@ import { errorTable } from '#core/base/errors/error-table.js'
 import { isBadTime } from '#core/storage/log/bad-records.js'
 import { refusalCode } from '#core/storage/log/batch-refusal.js'
 import { checkCopiedBatch, isCopied, missingRecordsOf } from '#core/storage/log/copied-batch.js'
+import { anyKeys } from '#core/storage/log/key-rules.js'
 import {
   BatchAttribute,
   BatchLayout,
@@ -46,6 +47,7 @@ export function admitBatch(
   config: TopicConfig,
   nowMs: number,
   facts: BatchFacts,
+  keys = anyKeys,
 ): number {
   facts.refusalDetail = -1
   const { takesCopies } = config
@@ -53,7 +55,7 @@ export function admitBatch(
   // The source already accepted a copied batch, perhaps under earlier settings, so its size and timestamps aren't
   // checked.
   if (lengthBytes > config.maxMessageBytes && !takesCopies) return errorTable.MESSAGE_TOO_LARGE.code
-  records.needsKeys = config.isCompacted && !takesCopies
+  records.keys = takesCopies ? anyKeys : keys
   const problem = problemOf(bytes, view, at, lengthBytes, facts, config.access !== 'open')
   if (problem !== 'ok') return refusalCode(problem)
   facts.recordCount = view.getInt32(at + BatchLayout.lastOffsetDeltaAt) + 1

@@ -11,6 +11,7 @@ import type { MetadataImage, TopicImage } from '#core/cluster/metadata/metadata-
 import { type CoordinatorClock, CoordinatorHost, type HostRequest } from './coordinator-host.js'
 import { MemberEvents } from './member-events.js'
 import type { Partition, PartitionHost } from './partition.js'
+import { ReaderHolds } from './reader-holds.js'
 
 /** Creates the machine for one partition of a topic. `topics` returns the current topics. */
 export type MachineMaker = (topics: () => TopicView, largestBatchBytes: () => number) => Machine
@@ -64,6 +65,8 @@ class NoteLog {
 
 export class Coordinators {
   readonly events = new MemberEvents()
+  /** What the coordinators of the whole cluster need of this shard's partitions. */
+  readonly holds = new ReaderHolds(() => this.image)
   private readonly shard: Pick<PartitionHost, 'commit' | 'gate'>
   private readonly makers: MachineMakers
   private readonly log: (level: 'info' | 'error', message: string) => void

@@ -25,7 +25,7 @@ export function cutPartition(shard: Shard, partition: Partition, port: ReplyPort
   partition.awaitAgreement(answer, requestId, partition.logEndOffset)
 }
 
-function cutOf({ rewrites, streams }: Shard, partition: Partition, isClosed: boolean): Cut {
+function cutOf({ rewrites, streams, coordinators }: Shard, partition: Partition, isClosed: boolean): Cut {
   const { config, log, highWatermark, logStartOffset: start, sizeBytes } = partition
   const isSynced = partition.isSynced || (partition.isBypassing && !partition.isSwitching)
   const end = isSynced ? highWatermark : Math.max(start, Math.min(highWatermark, log.durablePoint.endOffset))
@@ -43,5 +43,6 @@ function cutOf({ rewrites, streams }: Shard, partition: Partition, isClosed: boo
     isTiered: Number(config.isTiered && partition.nextLogStartOffset === start),
     isClosed: Number(isClosed),
     hadForksHeld: Number(streams.forkHolds.end(partition)),
+    ...coordinators.holds.of(partition),
   }
 }

@@ -18,6 +18,7 @@ import type { TopicConfig } from '#core/base/config/topic-config.js'
 import { EntryType } from '#core/storage/journal/entry-format.js'
 import { refusalCode } from '#core/storage/log/batch-refusal.js'
 import { isCopied } from '#core/storage/log/copied-batch.js'
+import type { KeyRules } from '#core/storage/log/key-rules.js'
 import type { ProducerState } from '#core/storage/log/producer-state.js'
 import {
   assignBatch,
@@ -114,6 +115,7 @@ const lateBatchMs = 60_000
 export interface PartitionParts {
   readonly identity: PartitionIdentity
   readonly config: TopicConfig
+  readonly keyRules: KeyRules
   readonly log: SegmentedLog
   readonly producers: ProducerState
   readonly ring: Journal
@@ -133,6 +135,7 @@ export class Partition {
   readonly reads: PartitionReads
   private readonly shard: PartitionHost
   config: TopicConfig
+  keyRules: KeyRules
   /** Where its batches go: the shard's journal, or the shard's memory-only ring. */
   ring: Journal
   /** True while the ring is being changed. Nothing is appended until the old ring's batches are settled and synced. */
@@ -148,12 +151,13 @@ export class Partition {
   private closedToTransactionsUntilMs = 0
   private nextProducerSearchMs = Number.NEGATIVE_INFINITY
 
-  constructor({ identity, config, log, producers, ring }: PartitionParts, shard: PartitionHost) {
+  constructor({ identity, config, keyRules, log, producers, ring }: PartitionParts, shard: PartitionHost) {
     this.shard = shard
     this.epochBase = identity.leaderEpoch
     this.ring = ring
     this.identity = identity
     this.config = config
+    this.keyRules = keyRules
     this.log = log
     const { logStartOffset, endOffset } = log
     this.replica = new Replica({ logStartOffset, endOffset, leaderEpoch: identity.leaderEpoch, producers })
@@ -325,7 +329,7 @@ export class Partition {
     const { commit, gate } = this.shard
     const { bytes, view, at, lengthBytes } = batch
     if (this.config.access !== 'open' && !isCopied(view, at, lengthBytes)) return this.closedCode
-    const problem = admitBatch(bytes, view, at, lengthBytes, this.config, commit.nowMs, batch)
+    const problem = admitBatch(bytes, view, at, lengthBytes, this.config, commit.nowMs, batch, this.keyRules)
     if (problem !== 0) return problem
     if (this.config.takesCopies && batchBaseOffset(view, at) !== this.logEndOffset) return refusalCode('misplaced')
     const isClosed = batch.serial >= 0 && commit.steadyMs < this.closedToTransactionsUntilMs
@@ -592,22 +596,23 @@ export class Partition {
   }
 
   /**
-   * True if the oldest unsettled batch is older than retention.ms, or has no timestamp and so only ages in a segment.
-   * So does a batch that isn't due yet, which would hide the age of those behind it.
+   * Records age only in a segment, so they may stay in the journal for only a small part of retention.ms. A batch that
+   * isn't due yet would hide the age of those behind it.
    */
-  hasExpiredInJournal(nowMs: number): boolean {
+  hasAgedInJournal(nowMs: number): boolean {
     const { extents, config } = this
     if (this.isSettled || config.retentionMs < 0) return false
     const timestamp = extents.maxTimestampAt(extents.settledCount)
-    return timestamp < 0 || nowMs - timestamp > config.retentionMs || (config.hasDelays && timestamp > nowMs)
+    return timestamp < 0 || nowMs - timestamp > config.retentionMs / 64 || (config.hasDelays && timestamp > nowMs)
   }
 
   get isSettled(): boolean {
     return this.extents.settledCount === this.extents.count
   }
 
-  configure(config: TopicConfig): void {
+  configure(config: TopicConfig, keyRules: KeyRules): void {
     this.config = config
+    this.keyRules = keyRules
     this.log.configure(config)
   }
 

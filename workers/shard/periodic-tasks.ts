@@ -4,6 +4,7 @@
  * Runs on: shard worker. Touches: its partitions and their folders.
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import type { NeedsReport } from '#core/coordinators/common/holds.js'
 import type { ShardLiveSettings, ShardSettings } from '#core/threads/mailbox/control.js'
 import { openBrokerClock, type WorkerClock } from '../shared/broker-clock.js'
 import { jumpText } from '../shared/clock-jump-detector.js'
@@ -82,12 +83,7 @@ export class PeriodicTasks {
   }
 
   run(nowMs: number): void {
-    if (nowMs >= this.nextRetentionMs) {
-      this.nextRetentionMs = nowMs + this.retentionIntervalMs
-      this.opened.shard.applyRetention(this.clock.forExpiry(Date.now()))
-      this.reportFutureTimes()
-      this.opened.shard.expireProducers(nowMs, this.producerIdExpirationMs)
-    }
+    if (nowMs >= this.nextRetentionMs) this.expire(nowMs)
     if (nowMs >= this.nextCompactionMs) {
       this.nextCompactionMs = nowMs + this.compactionIntervalMs
       this.compactor.check(this.clock.forExpiry(Date.now()))
@@ -113,6 +109,20 @@ export class PeriodicTasks {
     if (shard !== 0 || nowMs < this.trimAtMs) return
     this.trimAtMs = Number.POSITIVE_INFINITY
     this.tuning.trimMemory()
+  }
+
+  private expire(nowMs: number): void {
+    this.nextRetentionMs = nowMs + this.retentionIntervalMs
+    this.opened.shard.applyRetention(this.clock.forExpiry(Date.now()))
+    this.reportFutureTimes()
+    this.opened.shard.expireProducers(nowMs, this.producerIdExpirationMs)
+  }
+
+  /** Retention runs while the report is fresh, because a redrive can open an old job. The timer is a fallback. */
+  followNeeds(report: NeedsReport, nowMs: number): void {
+    this.opened.shard.coordinators.holds.report = report
+    this.expire(nowMs)
+    this.nextRetentionMs += this.retentionIntervalMs
   }
 
   /** As in Kafka, a record from the future keeps its segment and all later ones. */

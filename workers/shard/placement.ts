@@ -20,6 +20,7 @@ import { errorTable } from '#core/base/errors/error-table.js'
 import { EntryType } from '#core/storage/journal/entry-format.js'
 import { shardOf } from '#core/threads/mailbox/control.js'
 import type { DeletionProgress } from '#core/threads/mailbox/deletion-progress.js'
+import { keyRulesOf } from '#core/storage/log/key-rules.js'
 import { ProducerState } from '#core/storage/log/producer-state.js'
 import type {
   MetadataImage,
@@ -167,7 +168,7 @@ export class Placement {
         if (shardOf(partitionId, this.options.shardCount) !== this.options.shard) continue
         const known = shard.partitions.get(partitionId)
         known?.replica.setArchiveStart(topic.archive?.starts?.[row.partition] ?? -1)
-        if (known !== undefined) this.reconfigure(shard, known, row, config)
+        if (known !== undefined) this.reconfigure(shard, known, { topic, partition: row }, config)
         else if (!shard.unopened.has(partitionId) && holds(shard, topic, row)) missing.push({ topic, partition: row })
       }
     }
@@ -233,7 +234,8 @@ export class Placement {
     const identity = { ...ids, topicId, topicName, isInternal }
     const producers = new ProducerState().copyFrom(log.producers)
     const firstRing = isUnproven && row.setId === undefined ? shard.volatileRing : ring
-    const partition = new Partition({ identity, config, log, producers, ring: firstRing }, shard)
+    const keyRules = keyRulesOf(topic, row.partition)
+    const partition = new Partition({ identity, config, keyRules, log, producers, ring: firstRing }, shard)
     partition.replica.setArchiveStart(topic.archive?.starts?.[row.partition] ?? -1)
     shard.sets?.place(partition)
     shard.partitions.set(ids.partitionId, partition)
@@ -253,8 +255,9 @@ export class Placement {
     )
   }
 
-  private reconfigure(shard: Shard, partition: Partition, row: PartitionImage, config: TopicConfig): void {
-    if (partition.config !== config) partition.configure(config)
+  private reconfigure(shard: Shard, partition: Partition, place: PartitionPlace, config: TopicConfig): void {
+    const { topic, partition: row } = place
+    partition.configure(config, keyRulesOf(topic, row.partition))
     const ring = ringOf(shard, row, config)
     if (ring !== partition.ring || partition.isSwitching) shard.settler.switchRing(partition, ring)
   }

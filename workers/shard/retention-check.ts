@@ -46,10 +46,10 @@ export class RetentionCheck {
     const { nowMs, shard } = this
     const { settler, journal, streams, gate } = shard
     // Only segments expire, and a quiet journal would never fill up enough to be settled.
-    if (partition.hasExpiredInJournal(nowMs)) settler.settleUpTo(journal.committedPosition)
+    if (partition.hasAgedInJournal(nowMs)) settler.settleUpTo(journal.committedPosition)
     try {
       const { segmentCount } = partition.log
-      const retained = partition.log.retentionStart(nowMs, partition.highWatermark)
+      const retained = this.retentionStart(partition)
       const start = shard.archive.allowedStart(partition, Math.max(retained, streams.retentionStart(partition)))
       const hasSealed = partition.log.segmentCount > segmentCount
       // The expired segment can be deleted only once the seal is synced.
@@ -64,5 +64,16 @@ export class RetentionCheck {
       shard.takeOffline(error)
       return false
     }
+  }
+
+  /** An open transaction holds back all retention, and a queue only that by age. */
+  private retentionStart(partition: Partition): number {
+    const { log, config, logStartOffset, lastStableOffset } = partition
+    // Readers find the older records of a tiered topic in the archive, so their hold applies there.
+    if (config.isTiered || logStartOffset >= log.endOffset) return log.retentionStart(this.nowMs, lastStableOffset)
+    const { heldOffset, heldMs } = this.shard.coordinators.holds.of(partition)
+    const heldNowMs = Math.min(this.nowMs, heldMs + config.retentionMs)
+    const byAge = log.retentionStart(heldNowMs, Math.min(lastStableOffset, heldOffset))
+    return config.retentionBytes < 0 ? byAge : Math.max(byAge, log.retentionStart(-Infinity, lastStableOffset))
   }
 }

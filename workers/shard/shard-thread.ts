@@ -255,6 +255,10 @@ export class ShardThread {
       case 'compacted':
       case 'compactionFailed':
         return periodicTasks.compactor.receive(message)
+      case 'needs':
+        return periodicTasks.followNeeds(message.report, performance.now())
+      case 'primaryHold':
+        return void shard.coordinators.holds.ofPrimary.set(message.partitionId, message.hold)
       case 'archivedEnds':
       case 'chunkCached':
       case 'chunkEvicted':

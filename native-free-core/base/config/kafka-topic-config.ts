@@ -3,8 +3,7 @@
  * Runs on: front-end threads. Touches: nothing.
  */
 import { type KafkaSetting, kafkaTopicSettings } from './kafka-topic-settings.js'
-import { topicRowOf } from './topic-config.js'
-import { holdsStreams, streamTopicDefaults } from './topic-kind.js'
+import { impliedDefaultsOf, topicRowOf } from './topic-config.js'
 
 export interface DescribedSetting {
   readonly name: string
@@ -19,14 +18,14 @@ const ofCompression = 'The codec of the stored batches, on brokers with applyCom
 
 /** Settings that Kafka lacks appear only where they were set. */
 export function describeKafkaSettings(entries: Readonly<Record<string, string>>): DescribedSetting[] {
-  const ofKind = holdsStreams(entries) ? streamTopicDefaults : {}
+  const implied = impliedDefaultsOf(entries)
   return Object.keys({ ...kafkaTopicSettings, ...entries }).map((name) => {
     const setting = kafkaTopicSettings[name]
     const row = topicRowOf(name)
     const ownDefault = row?.defaultValue === Number.MAX_SAFE_INTEGER ? 2n ** 63n - 1n : row?.defaultValue
     return {
       name,
-      value: entries[name] ?? ofKind[name] ?? setting?.defaultValue ?? String(ownDefault),
+      value: entries[name] ?? implied[name] ?? setting?.defaultValue ?? String(ownDefault),
       isDefault: entries[name] === undefined,
       type: setting?.type ?? 'string',
       documentation: row?.description ?? (name === 'compression.type' ? ofCompression : withoutEffect),

@@ -7,6 +7,7 @@ import { choiceRow, type ConfigRow, expectationOf, integerRow, isRatio } from '.
 import { isKafkaValue, kafkaExpectationOf, kafkaSettingOf } from './kafka-topic-settings.js'
 import { isQuantityUnit, parseQuantity } from './quantity.js'
 import { holdsStreams, streamTopicDefaults } from './topic-kind.js'
+import { tableDefaultsOf } from './topic-tables.js'
 import { unitAdvice } from './unit-advice.js'
 
 const MiB = 1 << 20
@@ -22,7 +23,8 @@ export const topicConfigTable = {
     'How long a job may be delayed: queues deliver a record with the header streambus-delay at its timestamp. 0: no '
     + 'delays. Once set, it can\'t return to 0. Kafka has no such setting.', false),
   'delete.retention.ms': integerRow(dayMs, -1, most, 'ms',
-    'With compaction: how long a tombstone stays after the values that it deletes are gone. -1: for ever.', false),
+    'With compaction: how long a tombstone stays after the values that it deletes are gone. -1: for ever. Unless it is '
+    + 'set, a tombstone also stays until every group has read it.', false),
   'errors.deadletterqueue.group.enable': choiceRow('false', ['false', 'true'],
     'Whether any queue may write its dead letters to this topic, without the right to write to it.', false),
   'flush': choiceRow('commit', ['commit', 'interval', 'os'],
@@ -32,7 +34,9 @@ export const topicConfigTable = {
   'index.interval.bytes': integerRow(4096, 512, 16 * MiB, 'bytes',
     'The distance between two entries of a segment\'s index.', false),
   'key.index': choiceRow('none', ['none', 'latest', 'all'],
-    'Which records can be found by their key: none, the latest of each key, or all. Kafka has no such setting.', false),
+    'Which records can be found by their key: none, the latest of each key, or all. Unless cleanup.policy or '
+    + 'retention.ms is set, latest compacts the topic after 7 days, and all keeps every record. Kafka has no such '
+    + 'setting.', false),
   'local.retention.bytes': integerRow(-2, -2, most, 'bytes',
     'With remote.storage.enable: how much of a partition stays on the brokers\' disks. -2: retention.bytes.', false),
   'local.retention.ms': integerRow(-2, -2, most, 'ms',
@@ -71,7 +75,8 @@ export const topicConfigTable = {
   'retention.bytes': integerRow(-1, -1, most, 'bytes',
     'The size of a partition above which its oldest segments are deleted. -1: no limit.', false),
   'retention.ms': integerRow(7 * dayMs, -1, most, 'ms',
-    'The age at which segments are deleted. -1: no limit.', false),
+    'How long a record stays at least, after it was written and after its timestamp. Unfinished jobs stay longer. '
+    + '-1: no limit.', false),
   'schema.validation': choiceRow('none', ['none', 'id', 'value'],
     'Refuses a record unless its value names a schema of the subject TOPIC-value (id), and also fits it (value). '
     + 'Kafka has no such setting.', false),
@@ -107,6 +112,8 @@ export interface TopicConfig {
   readonly timestampAfterMaxMs: number
   /** Timestamps may be due times, so they don't show when a record was written. */
   readonly hasDelays: boolean
+  /** It was made for jobs and has no retention.ms of its own, so nothing expires before a queue has read it. */
+  readonly awaitsQueue: boolean
   /** A migrating topic accepts only copied batches and removes nothing by itself: the source decides what is kept. */
   readonly isMigrating: boolean
   /** For the brokers' disks. Both are -1 where `cleanup.policy` lacks `delete`. */
@@ -121,6 +128,8 @@ export interface TopicConfig {
   readonly isCompacted: boolean
   /** "For ever" is the largest safe integer. */
   readonly deleteRetentionMs: number
+  /** See the function of this name. */
+  readonly keepsTombstonesForGroups: boolean
   readonly minCompactionLagMs: number
   readonly maxCompactionLagMs: number
   readonly minDirtyRatio: number
@@ -193,13 +202,18 @@ export function validateTopicConfig(entries: Readonly<Record<string, string>>): 
   for (const [name, text] of Object.entries(entries)) checkEntry(name, text)
 }
 
+/** The defaults that differ from the table's because of the topic's other entries. */
+export function impliedDefaultsOf(entries: Readonly<Record<string, string>>): Readonly<Record<string, string>> {
+  return holdsStreams(entries) ? streamTopicDefaults : tableDefaultsOf(entries)
+}
+
 /**
  * Returns all effective entries as text, including defaults. A number that only Kafka's range allows is clamped to
  * ours.
  */
 export function effectiveTopicConfig(entries: Readonly<Record<string, string>>): Record<string, string> {
   const all: Record<string, string> = {}
-  const defaults = holdsStreams(entries) ? streamTopicDefaults : {}
+  const defaults = impliedDefaultsOf(entries)
   for (const [name, row] of Object.entries(topicConfigRows)) {
     const text = entries[name] ?? defaults[name] ?? String(row.defaultValue)
     all[name] = row.type === 'integer' ? String(Math.min(Math.max(Number(text), row.min!), row.max!)) : text
@@ -208,7 +222,17 @@ export function effectiveTopicConfig(entries: Readonly<Record<string, string>>):
 }
 
 export function isCompacted(entries: Readonly<Record<string, string>>): boolean {
+  return hasCompactPolicy(entries) || hasCompactPolicy(impliedDefaultsOf(entries))
+}
+
+/** Whether the user has asked for compaction. Only then must records have keys. */
+export function hasCompactPolicy(entries: Readonly<Record<string, string>>): boolean {
   return entries['cleanup.policy']?.includes('compact') === true
+}
+
+/** Unless the user has set a limit, a tombstone stays until every group with a position before it has read it. */
+export function keepsTombstonesForGroups(entries: Readonly<Record<string, string>>): boolean {
+  return isCompacted(entries) && entries['delete.retention.ms'] === undefined
 }
 
 export function isMigrating(entries: Readonly<Record<string, string>>): boolean {
@@ -275,6 +299,7 @@ export function topicConfigOf(
     timestampBeforeMaxMs: number('message.timestamp.before.max.ms'),
     timestampAfterMaxMs: timestampAfterMaxMsOf(all),
     hasDelays: hasDelays(entries),
+    awaitsQueue: hasDelays(entries) && entries['retention.ms'] === undefined,
     retentionBytes: local('retention.bytes'),
     retentionMs: local('retention.ms'),
     totalRetentionBytes: total('retention.bytes'),
@@ -285,6 +310,7 @@ export function topicConfigOf(
     isMigrating: isMigrating(entries),
     isCompacted: isCompacted(entries) && !isMigrating(entries),
     deleteRetentionMs: number('delete.retention.ms') < 0 ? most : number('delete.retention.ms'),
+    keepsTombstonesForGroups: keepsTombstonesForGroups(entries),
     minCompactionLagMs: number('min.compaction.lag.ms'),
     maxCompactionLagMs: number('max.compaction.lag.ms'),
     minDirtyRatio: number('min.cleanable.dirty.ratio'),

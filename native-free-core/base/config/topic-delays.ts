@@ -3,7 +3,7 @@
  * Runs on: every thread. Touches: nothing.
  */
 import { StreamBusError } from '../errors/streambus-error.js'
-import { hasDelays, isCompacted, isTiered, keyIndexModeOf } from './topic-config.js'
+import { hasCompactPolicy, hasDelays, isTiered, keyIndexModeOf } from './topic-config.js'
 import { holdsStreams } from './topic-kind.js'
 
 type Entries = Readonly<Record<string, string>>
@@ -15,7 +15,7 @@ function obstacleOf(entries: Entries): readonly [string, string] | undefined {
     return ['message.timestamp.type', "the broker's time would replace each job's due time"]
   }
   if (Number(entries['retention.bytes']) >= 0) return ['retention.bytes', 'it would delete jobs before they are due']
-  if (isCompacted(entries)) return ['cleanup.policy', 'compaction would delete jobs before they are due']
+  if (hasCompactPolicy(entries)) return ['cleanup.policy', 'compaction would delete jobs before they are due']
   if (isTiered(entries)) return ['remote.storage.enable', 'the index of due times needs all records on the disk']
   return keyIndexModeOf(entries) === 'none' ? undefined : ['key.index', 'a topic has one index, of keys or due times']
 }

@@ -3,14 +3,14 @@
  * Runs on: every thread. Touches: nothing.
  */
 import { StreamBusError } from '../errors/streambus-error.js'
-import { isBackedUp, isCompacted, isOn, isTiered, keyIndexModeOf } from './topic-config.js'
+import { hasCompactPolicy, isBackedUp, isOn, isTiered, keyIndexModeOf } from './topic-config.js'
 import { holdsStreams } from './topic-kind.js'
 
 type Entries = Readonly<Record<string, string>>
 
 function obstacleOf(entries: Entries): string | undefined {
   if (holdsStreams(entries)) return 'it holds streams, which are read through an index on the disk'
-  if (isCompacted(entries)) return 'it is compacted, and compaction needs all records on the disk'
+  if (hasCompactPolicy(entries)) return 'it is compacted, and compaction needs all records on the disk'
   if (keyIndexModeOf(entries) !== 'none') return 'it has a key index, which needs all records on the disk'
   return isBackedUp(entries) ? undefined : 'backup.enable is false, which keeps it out of the archive'
 }

@@ -21,6 +21,7 @@ import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import { Grant } from '../common/grant.js'
 import { firstPage, partialListApi, partialListRequest } from '../common/group-page.js'
 import { type GroupProgress, groupProgressApi, writeGroupProgress } from '../common/group-progress.js'
+import { needsMessage } from '../common/holds.js'
 import type { Effects, Machine, MachineReply, MachineRequest, TopicView, WalkedSlice } from '../common/machine.js'
 import { partialDescriptionApi, partialDescriptionRequest } from '../common/partial-description.js'
 import { encode } from '../common/shapes.js'
@@ -49,6 +50,7 @@ import { OffsetRequests } from './offset-requests.js'
 import { Pace } from './pace.js'
 import { PatternCache } from './pattern-cache.js'
 import { PendingRecords } from './pending-records.js'
+import { needsOf } from './reader-needs.js'
 import { refusals } from './refusals.js'
 import { sweep, sweepIntervalMs } from './expiry-sweep.js'
 import { TransactionRequests } from './transaction-requests.js'
@@ -64,6 +66,7 @@ const outsidePrimary: ReadonlySet<number> = new Set([
   partialDescriptionApi,
   partialListApi,
   groupProgressApi,
+  needsMessage.api,
   dropOffsets.api,
   endOffsets.api,
   restoreOffsets.api,
@@ -272,6 +275,7 @@ export class GroupCoordinator implements Machine {
     if (region.role !== 'primary' && !outsidePrimary.has(request.api)) {
       throw new StreamBusError('NOT_PRIMARY', `this cluster is ${roleText(region)}; groups run in the primary region`)
     }
+    if (request.api === needsMessage.api) return void this.work.doSerially(this.replyWithNeeds(request.callId))
     if (isShareApi(request.api)) return this.queues.answer(request)
     switch (request.api) {
       case restoreOffsets.api:
@@ -375,6 +379,11 @@ export class GroupCoordinator implements Machine {
     const json = yield* describeGroup(group, this.topics, this.clock.steadyMs, new Pace(), viewer)
     const body = this.encoded(codecs.writeDescribeGroupResponse, { json })
     this.replies.push({ callId, code: 0, message: '', body })
+  }
+
+  private *replyWithNeeds(callId: number): Work {
+    const needs = yield* needsOf(this.topics, this.store.all(), this.queues.all())
+    this.replies.push({ callId, code: 0, message: '', body: encode(needsMessage.response, needs) })
   }
 
   private delete(callId: number, id: string): Uint8Array | undefined {

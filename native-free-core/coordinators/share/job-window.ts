@@ -93,6 +93,12 @@ export class JobWindow {
     return this.runs.first?.offset ?? this.cursors.offset
   }
 
+  /** No delayed job that the log cursor has passed, and that has yet to enter, is due before this time. */
+  get firstDueMs(): number {
+    const { floorOffset, offset, due } = this.cursors
+    return floorOffset >= offset ? Number.POSITIVE_INFINITY : Math.max(due.dueMs, this.feed.nextDueMs)
+  }
+
   runAt(offset: number): JobRun | undefined {
     const run = this.runs.firstFrom(offset)
     return run !== undefined && run.offset <= offset ? run : undefined

@@ -154,6 +154,10 @@ export class ShareCoordinator implements ShareParts {
     return answer === undefined ? undefined : encode(message.response, answer)
   }
 
+  all(): Iterable<ShareGroup> {
+    return this.groups.values()
+  }
+
   has(id: string): boolean {
     return this.groups.get(id)?.facts.exists === true
   }

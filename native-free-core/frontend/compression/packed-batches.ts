@@ -24,6 +24,7 @@ import {
   minRecordBytes,
   RecordBatchView,
 } from '#core/storage/log/record-batch.js'
+import { anyKeys, type KeyRules } from '#core/storage/log/key-rules.js'
 import { RecordCheck } from '#core/storage/log/record-check.js'
 import { maxUnpackedBytes } from '#core/storage/log/unpacked-size.js'
 import type { Principal } from '../auth/principal.js'
@@ -74,7 +75,7 @@ interface WaitingBatch {
   readonly produced: ProducedBatch
   /** Has that copy, if it is from the pool. */
   readonly block: Block | undefined
-  readonly needsKeys: boolean
+  readonly keys: KeyRules
   /** Undefined while it is being checked. */
   verdict: Verdict | undefined
   /** The record with the problem, or the bad timestamp, or -1. */
@@ -111,7 +112,7 @@ export class PackedBatches {
   private readonly budget: WaitingBudget
   private readonly flushShards: () => void
   private readonly codecs: Codecs
-  private readonly needsKeys: (partitionId: number) => boolean
+  private readonly keyRulesOf: (partitionId: number) => KeyRules
   /** Shared by everything that unpacks on this thread. */
   readonly unpackingBudget: UnpackingBudget
   /** If set, sampled records are noted while their batch is unpacked. */
@@ -128,9 +129,9 @@ export class PackedBatches {
     budget: WaitingBudget,
     flushShards: () => void,
     codecs: Codecs,
-    needsKeys: (partitionId: number) => boolean = () => false,
+    keyRulesOf: (partitionId: number) => KeyRules = () => anyKeys,
   ) {
-    this.needsKeys = needsKeys
+    this.keyRulesOf = keyRulesOf
     this.turns = thread.turns
     this.unpackingBudget = new UnpackingBudget(thread.nowMs)
     this.budget = budget
@@ -200,7 +201,7 @@ export class PackedBatches {
       proxy,
       block,
       produced: { ...produced, bytes: own, start: 0, sampled: this.tracer?.listFor(owner) },
-      needsKeys: this.needsKeys(produced.partitionId),
+      keys: this.keyRulesOf(produced.partitionId),
       verdict: isChecked ? 'ok' : undefined,
       detail: -1,
       wanted,
@@ -248,7 +249,7 @@ export class PackedBatches {
     const unpack = this.quickUnpackerFor(produced)
     if (unpack === undefined) return false
     return passesQuickCheck(new RecordBatchView(bytes.subarray(start, start + length)), unpack, {
-      needsKeys: this.needsKeys(partitionId),
+      keys: this.keyRulesOf(partitionId),
       limits: this.times?.limitsOf(partitionId),
       nowMs: this.times?.nowMs() ?? 0,
     })
@@ -404,7 +405,7 @@ async function checkRecords(
   isRefused: (timestamp: number) => boolean,
 ): Promise<Verdict> {
   const check = new RecordCheck()
-  check.needsKeys = waiting.needsKeys && !isCopied(batch.view, batch.position, batch.sizeBytes)
+  check.keys = isCopied(batch.view, batch.position, batch.sizeBytes) ? anyKeys : waiting.keys
   check.maxMissing = missingRecordsOf(batch.view, batch.position)
   const { recordCount, baseTimestamp } = batch
   for (let from = 0; from < recordCount; from = check.index + 1) {

@@ -4,6 +4,7 @@
  */
 import { isBadTime, type TimeLimits } from '#core/storage/log/bad-records.js'
 import { isCopied } from '#core/storage/log/copied-batch.js'
+import type { KeyRules } from '#core/storage/log/key-rules.js'
 import { batchHeaderBytes, type RecordBatchView } from '#core/storage/log/record-batch.js'
 import { RecordCheck } from '#core/storage/log/record-check.js'
 
@@ -14,7 +15,7 @@ const check = new RecordCheck()
 export type QuickUnpack = (bytes: Uint8Array) => Uint8Array | undefined
 
 export interface QuickRules {
-  readonly needsKeys: boolean
+  readonly keys: KeyRules
   readonly limits: TimeLimits | undefined
   readonly nowMs: number
 }
@@ -24,13 +25,13 @@ export interface QuickRules {
  * also finds the reason. The shard checks the header and the CRC either way.
  */
 export function passesQuickCheck(batch: RecordBatchView, unpack: QuickUnpack, rules: QuickRules): boolean {
-  const { needsKeys, limits, nowMs } = rules
+  const { keys, limits, nowMs } = rules
   if (isCopied(batch.view, batch.position, batch.bytes.length)) return false
   const packed = batch.bytes.subarray(batchHeaderBytes)
   try {
     const records = unpack(packed)
     if (records === undefined) return false
-    check.needsKeys = needsKeys
+    check.keys = keys
     if (check.check(records, 0, records.length, batch.recordCount) !== 'ok') return false
     const { baseTimestamp, maxTimestamp } = batch
     const minTimestamp = baseTimestamp + check.minDelta

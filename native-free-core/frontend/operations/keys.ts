@@ -5,9 +5,10 @@
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import { keyIndexModeOf } from '#core/base/config/topic-config.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
-import { noIndex } from '../keys/key-index.js'
+import { holdsFlowState } from '#core/base/config/topic-tables.js'
+import { type KeyIndex, type LatestRecord, noIndex } from '../keys/key-index.js'
 import { noBytes } from '../keys/key-query.js'
-import type { PartitionPlace } from '#core/cluster/metadata/metadata-image.js'
+import type { PartitionPlace, TopicImage } from '#core/cluster/metadata/metadata-image.js'
 import * as codecs from '#core/wire/protocol/codecs.generated.js'
 import { rowOf } from '../auth/authorize.js'
 import type { Caller } from '../requests/caller.js'
@@ -48,13 +49,31 @@ export async function withKeys<Result>(
   }
 }
 
+/** Looks in the `usual` partition. In the state of a flow it goes on to the others, and returns the id of the one. */
+export async function findLatest(
+  keys: KeyIndex,
+  topic: TopicImage,
+  usual: number,
+  key: Uint8Array,
+  coverOffset = -1,
+): Promise<LatestRecord & { readonly partitionId: number }> {
+  // The key's bytes belong to the socket, and are gone after the first wait.
+  const copy = holdsFlowState(topic) ? Uint8Array.from(key) : undefined
+  const latest = await keys.latest(usual, key, { coverOffset })
+  for (const { partitionId } of latest.record === undefined && copy !== undefined ? topic.partitions : []) {
+    const found = partitionId === usual ? latest : await keys.latest(partitionId, copy!)
+    if (found.record !== undefined) return { ...found, partitionId }
+  }
+  return { ...latest, partitionId: usual }
+}
+
 export const getKey: Operation<codecs.GetKeyRequest, codecs.GetKeyResponse> = {
   name: 'GetKey',
   read: codecs.readGetKeyRequest,
   write: codecs.writeGetKeyResponse,
   run: (services, caller, { partitionId, key }) =>
-    withKeys(services, caller, 'GetKey', partitionId, async () => {
-      const { endOffset, record } = await services.keys.of(caller).latest(partitionId, key)
+    withKeys(services, caller, 'GetKey', partitionId, async ({ topic }) => {
+      const { endOffset, record } = await findLatest(services.keys.of(caller), topic, partitionId, key)
       return { endOffset, batch: record === undefined || record.value === null ? noBytes : record.batch }
     }),
 }

@@ -63,15 +63,18 @@ export class CoordinatorLink {
     name: Name,
     asked: Asked<Name>,
   ): Promise<Answered<Name>> {
-    const { groups, transactions, context } = this.services
     const { api, request, response } = shareMessages[name]
+    return decode(response, await this.send(caller, coordinator, api, encode(request, asked)))
+  }
+
+  send(caller: CoordinatorCaller, coordinator: PartitionImage, api: number, body: Uint8Array): Promise<Uint8Array> {
+    const { groups, transactions, context } = this.services
     // A front end in a worker forwards nothing, so main does that for it.
     const relay = transactions.relay === undefined || this.leads(coordinator) ? undefined : transactions.relay
-    const body = encode(request, asked)
     const answer =
       relay?.(caller, coordinator.partitionId, api, body) ?? groups.send(caller, coordinator.partitionId, api, body)
     context.router.flushShards()
-    return decode(response, await answer)
+    return answer
   }
 
   leads(coordinator: PartitionImage): boolean {

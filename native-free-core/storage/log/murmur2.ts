@@ -28,6 +28,6 @@ export function murmur2(bytes: Uint8Array, start = 0, end = bytes.length): numbe
 }
 
 /** The partition of a key among `partitionCount`. */
-export function partitionForKey(key: Uint8Array, partitionCount: number): number {
-  return (murmur2(key) & 0x7fffffff) % partitionCount
+export function partitionForKey(key: Uint8Array, partitionCount: number, start?: number, end?: number): number {
+  return (murmur2(key, start, end) & 0x7fffffff) % partitionCount
 }

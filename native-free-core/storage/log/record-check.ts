@@ -6,6 +6,7 @@
  * in place: a function that returns value and position took 6 ns more. Nothing is allocated or thrown.
  */
 import { isUtf8 } from '#core/base/bytes/utf8.js'
+import { anyKeys } from './key-rules.js'
 import { type BatchProblem, maxRecordHeaders, minRecordBytes } from './record-batch.js'
 import { maxVarint32Bytes, maxVarint64Bytes } from './varint.js'
 
@@ -22,8 +23,7 @@ export class RecordCheck {
   index = 0
   /** A budget of headers. A walk stops after the record that uses it up, so that its caller can yield to other work. */
   headersLeft = Number.POSITIVE_INFINITY
-  /** True if the topic is compacted. */
-  needsKeys = false
+  keys = anyKeys
   /** The number of the batch's offsets that have no record. Only a copied batch has any. */
   maxMissing = 0
   /** How many of those come before the last record checked. */
@@ -47,6 +47,7 @@ export class RecordCheck {
     let largest = this.largestDelta
     let at = start
     let until = last
+    const { keys } = this
     for (let index = first; index < until; index++) {
       this.index = index
       if (end - at < minRecordBytes) return 'records'
@@ -102,10 +103,9 @@ export class RecordCheck {
         }
       }
       if (zigzag === 1) {
-        if (this.needsKeys) return 'keyless'
-        zigzag = 0
-      }
-      if ((zigzag & 1) === 1 || zigzag >>> 1 >= stop - at) return 'recordLength'
+        if (keys.needsKeys) return 'keyless'
+        if (at >= stop) return 'recordLength'
+      } else if ((zigzag & 1) === 1 || zigzag >>> 1 >= stop - at) return 'recordLength'
       at += zigzag >>> 1
 
       zigzag = bytes[at++]!

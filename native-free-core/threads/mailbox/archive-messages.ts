@@ -2,6 +2,7 @@
  * What a shard and the archive worker tell each other. Messages go through main, and requests through the rings.
  * Runs on: shards, main, the archive worker. Touches: constants only.
  */
+import type { Hold } from '#core/coordinators/common/holds.js'
 
 export const ArchiveStep = {
   /** Answers with the numbers of `cutFields`, once this broker is confirmed as the leader. */
@@ -32,6 +33,10 @@ export const cutFields = [
   /** The shard takes no more records or offsets from clients. */
   'isClosed',
   'hadForksHeld',
+  /** These three are its Hold. */
+  'heldOffset',
+  'heldMs',
+  'heldTombstoneOffset',
 ] as const
 export type Cut = Readonly<Record<(typeof cutFields)[number], number>>
 
@@ -72,6 +77,13 @@ export interface ArchiveFinding {
 
 /** The noted point's chunks have all records below `end`, as leaders up to `leaderEpoch` wrote them (-1: any). */
 export type ArchivedEnd = readonly [partitionId: number, end: number, leaderEpoch: number]
+
+/** On a standby: what the primary's partition keeps for its readers. */
+export interface PrimaryHold {
+  readonly kind: 'primaryHold'
+  readonly partitionId: number
+  readonly hold: Hold
+}
 
 export type FromArchive =
   | { readonly kind: 'archivedEnds'; readonly ends: readonly ArchivedEnd[] }

@@ -14,8 +14,8 @@ export interface SealedSegment {
 }
 
 export interface SourceSegment extends SealedSegment {
-  /** When its file was last written, or -1 if its timestamps determine its age. */
-  readonly untimedWriteMs: number
+  /** When its last record was written. */
+  readonly writtenMs: number
 }
 
 export interface CompactionPlan {

@@ -7,7 +7,8 @@ import type { JournalShape } from '#core/base/config/batch-limits.js'
 import type { BrokerConfig } from '#core/base/config/broker-config.js'
 import type { Uuid } from '#core/base/bytes/uuid.js'
 import type { ShardReport } from '#core/cluster/reports/shard-report.js'
-import type { ArchiveQuestion, FromArchive } from './archive-messages.js'
+import type { NeedsReport } from '#core/coordinators/common/holds.js'
+import type { ArchiveQuestion, FromArchive, PrimaryHold } from './archive-messages.js'
 import type { LoanEnd, ProduceSocketEnd, ToBorrower } from './socket-loans.js'
 import type { FromCompaction, ToCompaction } from './compaction-messages.js'
 import type { PullRead, ReadPull } from './pull-messages.js'
@@ -109,11 +110,14 @@ export type ToShard =
   | { readonly kind: 'image'; readonly image: SharedArrayBuffer }
   /** Keys of the configuration that change while the broker runs. */
   | { readonly kind: 'settings'; readonly settings: ShardLiveSettings }
+  /** What queues and groups still need of the partitions. */
+  | { readonly kind: 'needs'; readonly report: NeedsReport }
   /** Answered from the shard's loop, so a stuck shard doesn't answer. */
   | { readonly kind: 'ping'; readonly token: number }
   | FrontEndChange
   | FromCompaction
   | FromArchive
+  | PrimaryHold
   | PullRead
   | ToBorrower
   /** Other brokers must lead all of the shard's replica sets from now on. */

@@ -12,7 +12,6 @@ import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { maxMessageBytesOf } from '#core/frontend/requests/batch-size.js'
 import { brokerSender, payerOf } from '#core/frontend/shards/sender.js'
 import { type KeyTarget, noIndex, type OnKeyAnswer } from '#core/frontend/keys/key-index.js'
-import { retentionWarningOf } from '#core/frontend/keys/retention-warning.js'
 import type { FromKeys, IndexedPartition, KeysSettings, ToKeys } from '#core/frontend/workers/key-messages.js'
 import type { MetadataImage, PartitionPlace, TopicImage } from '#core/cluster/metadata/metadata-image.js'
 import type { FrontEndWorker, WorkerFleet } from './worker-fleet.js'
@@ -48,7 +47,6 @@ export class KeysProxy implements KeyTarget {
   private readonly options: KeysProxyOptions
   private readonly indexed = new Map<number, IndexedPartition>()
   private readonly pending = new Map<number, Pending>()
-  private readonly checkedConfigs = new WeakSet<object>()
   private worker: FrontEndWorker | undefined
   private timer: NodeJS.Timeout | undefined
   private reviewedVersion = -1
@@ -130,9 +128,6 @@ export class KeysProxy implements KeyTarget {
   }
 
   private index(topic: TopicImage): void {
-    const warning = this.checkedConfigs.has(topic.configs) ? undefined : retentionWarningOf(topic.name, topic.configs)
-    this.checkedConfigs.add(topic.configs)
-    if (warning !== undefined) this.options.warn(warning)
     for (const partition of topic.partitions) {
       const wanted = this.wantedFor({ topic, partition })
       const known = this.indexed.get(partition.partitionId)

@@ -20,7 +20,8 @@ import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { pageAlignedMemory } from '#core/base/bytes/page-aligned-memory.js'
 import { journalPositionsBytes } from '#core/storage/journal/journal-reader.js'
 import { createAppendCounter } from '#core/threads/mailbox/append-counter.js'
-import type { ArchiveQuestion, FromArchive } from '#core/threads/mailbox/archive-messages.js'
+import type { NeedsReport } from '#core/coordinators/common/holds.js'
+import type { ArchiveQuestion, FromArchive, PrimaryHold } from '#core/threads/mailbox/archive-messages.js'
 import type { FromCompaction, ToCompaction } from '#core/threads/mailbox/compaction-messages.js'
 import { createDeletionProgress } from '#core/threads/mailbox/deletion-progress.js'
 import { createRewriteCounter } from '#core/threads/mailbox/rewrite-counter.js'
@@ -431,8 +432,12 @@ export class WorkerFleet {
     return { recovery: report, commitLatencyMs: latencies[latencies.length >> 1]! }
   }
 
-  tellOfArchive(shard: number, message: FromArchive): void {
+  tellOfArchive(shard: number, message: FromArchive | PrimaryHold): void {
     this.sendToShard(this.shards[shard]!, message)
+  }
+
+  sendNeeds(report: NeedsReport): void {
+    for (const handle of this.shards) this.sendToShard(handle, { kind: 'needs', report })
   }
 
   /** Sends changes of the metadata to all shards. */

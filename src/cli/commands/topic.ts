@@ -15,7 +15,6 @@ import {
 } from '#core/base/config/topic-config.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { nearestOf } from '#core/base/errors/nearest.js'
-import { retentionWarningOf } from '#core/frontend/keys/retention-warning.js'
 import { internalTopicNames } from '#core/cluster/metadata/internal-topics.js'
 import type { Client, StartPoint, TopicDescription, TopicInfo } from '#src/client/index.js'
 import { backupOf, printWayBack, printWayToRecords, warningOf } from '../archive/topic-backup.js'
@@ -58,7 +57,7 @@ export async function createTopic(invocation: Invocation, name: string, options:
     const each = (copies ?? 1) > 1 ? ` in ${copies} copies` : ''
     printOutcome(invocation, `created topic ${name} with ${countOf(partitions, 'partition')}${each}`, facts)
     warnOfIgnored(config)
-    warnOfRetention(invocation, name, config, config)
+    warnOfRetention(invocation, config, config)
   } catch (error) {
     if (!options.ifNotExists || !StreamBusError.is(error) || error.name !== 'TOPIC_ALREADY_EXISTS') throw error
     printOutcome(invocation, `topic ${name} exists`, { topic: name, created: false })
@@ -69,13 +68,13 @@ async function copiesOf(client: Client, name: string): Promise<TopicInfo['partit
   return (await client.admin().listTopics({ names: [name] }))[0]?.partitions ?? []
 }
 
-function warnOfRetention(invocation: Invocation, name: string, entries: Entries, changed: Entries): void {
+function warnOfRetention(invocation: Invocation, entries: Entries, changed: Entries): void {
   const isLimited = ['retention.ms', 'retention.bytes'].some((entry) => (changed[entry] ?? '-1') !== '-1')
-  const warning =
-    isLimited && entries['cleanup.policy'] === 'compact'
-      ? 'Retention has no effect with cleanup.policy=compact. To delete old records too, use compact,delete.'
-      : retentionWarningOf(name, entries)
-  if (warning !== undefined) notice(invocation, warning)
+  if (!isLimited || entries['cleanup.policy'] !== 'compact') return
+  notice(
+    invocation,
+    'Retention has no effect with cleanup.policy=compact. To delete old records too, use compact,delete.',
+  )
 }
 
 function refuseUnknownEntries(names: readonly string[]): void {
@@ -238,7 +237,7 @@ export async function alterTopic(
     // The change is already made, so a failure to describe the topic only loses the warning.
     if (concernsKeys) {
       const { configs = {} } = (await admin.describeTopic(name, { partial: true }).catch(() => undefined)) ?? {}
-      warnOfRetention(invocation, name, configs, config)
+      warnOfRetention(invocation, configs, config)
     }
     if (partitions === undefined) return
     await withSuggestion(invocation, client, name, admin.addPartitions(name, { partitions }))

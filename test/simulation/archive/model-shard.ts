@@ -4,6 +4,7 @@
  * Runs on: the process that simulates.
  */
 import { topicConfigOf } from '#core/base/config/topic-config.js'
+import { unheld } from '#core/coordinators/common/holds.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { accessOf, regionOf } from '#core/cluster/metadata/archive-image.js'
 import { checkCopiedBatch, isCopied } from '#core/storage/log/copied-batch.js'
@@ -19,6 +20,7 @@ import type { ModelLog } from './model-log.js'
 
 export const notLeader = () => new StreamBusError('NOT_LEADER_OR_FOLLOWER', 'another broker leads')
 const configs = new Map()
+const noHold = { heldOffset: unheld, heldMs: unheld, heldTombstoneOffset: unheld }
 
 export class ModelShard implements Logs {
   readonly archive: ShardArchive
@@ -79,7 +81,7 @@ export class ModelShard implements Logs {
     this.lossesAtCut.set(log, log.lostHistories.length)
     if (syncs) log.durableEnd = log.end
     await this.broker.travel()
-    return { start, stable, end, highWatermark, sizeBytes, cleanOffset, rewrites, leaderEpoch, ...flags }
+    return { start, stable, end, highWatermark, sizeBytes, cleanOffset, rewrites, leaderEpoch, ...flags, ...noHold }
   }
 
   async holdForks(partitionId: number): Promise<void> {
@@ -146,7 +148,7 @@ export class ModelShard implements Logs {
   }
 
   tell(_partitionId: number, message): void {
-    this.archive.receive(message)
+    if (message.kind !== 'primaryHold') this.archive.receive(message)
   }
 
   tellEnds(ends): void {

@@ -72,6 +72,7 @@ export class SetBroker {
 
   private newDisk(): MemoryDisk {
     const disk = new MemoryDisk({ random: this.options.random, fault: (operation) => this.fault(operation) })
+    disk.nowMs = () => this.clockMs
     for (const name of ['journals', 'topics']) disk.makeFolder(`/data/${name}`)
     for (const path of ['/data', '/']) disk.syncFolder(path)
     return disk

@@ -5,6 +5,7 @@
 import { expect } from 'chai'
 import { emptyEntry, type PartitionEntry, type Row } from '#core/archive/catalog.js'
 import { topicConfigOf } from '#core/base/config/topic-config.js'
+import { unheld } from '#core/coordinators/common/holds.js'
 import { RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'
 import { gapCopies } from '#workers/archive/batches.js'
 import { sealBatches } from '#workers/archive/blob-format.js'
@@ -23,10 +24,15 @@ describe('the retention of a tiered partition', () => {
     return { name: 'objects/1-0', baseOffset, endOffset, sizeBytes: 1000, maxTimeMs: 0, records: 1, ...fields }
   }
 
-  function startOf(configs: Record<string, string>, rows: Partial<PartitionEntry>, nowMs = 0, localBytes = 0) {
+  function startOf(configs: Record<string, string>, rows: Partial<PartitionEntry>, nowMs = 0, more = {}) {
     const entry = { ...emptyEntry, ...rows }
     const config = topicConfigOf({ 'remote.storage.enable': 'true', 'retention.ms': '-1', ...configs })
-    const cut = { start: [...entry.pages, ...entry.chunks].at(-1)!.endOffset, sizeBytes: localBytes }
+    const cut = {
+      start: [...entry.pages, ...entry.chunks].at(-1)!.endOffset,
+      heldOffset: unheld,
+      heldMs: unheld,
+      ...more,
+    }
     return tieredStartOf(objects, { config, cut, archiveStart: entry.start }, entry, nowMs)
   }
 
@@ -35,7 +41,7 @@ describe('the retention of a tiered partition', () => {
     const chunks = [chunk(0, 10), chunk(10, 20), chunk(20, 30)]
 
     it('does not count the segments that have left the log, but are still on the disk', async () => {
-      expect(await startOf(limit, { chunks }, 0, 3000)).to.equal(10)
+      expect(await startOf(limit, { chunks }, 0, { sizeBytes: 3000 })).to.equal(10)
     })
 
     it('keeps its limit in a page whose offsets are spread unevenly', async () => {
@@ -62,11 +68,17 @@ describe('the retention of a tiered partition', () => {
     const startsAt = (times: number[], rows: Partial<PartitionEntry>) =>
       Promise.all(times.map((nowMs) => startOf(limit, rows, nowMs)))
 
-    it('goes by the latest of the records, the markers, and the upload of untimed records', async () => {
-      for (const field of ['maxTimeMs', 'markerMs', 'untimedMs']) {
+    it('goes by the latest of the records, the markers, and the upload', async () => {
+      for (const field of ['maxTimeMs', 'markerMs', 'untimedMs', 'uploadedMs']) {
         const chunks = [chunk(0, 10, { [field]: 500 })]
         expect(await startsAt([-Infinity, 600, 601], { chunks }), field).to.deep.equal([0, 0, 10])
       }
+    })
+
+    it('keeps the chunks that a queue needs', async () => {
+      const rows = { chunks: [chunk(0, 10), chunk(10, 20), chunk(20, 30, { maxTimeMs: 50 })] }
+      const holds = [{}, { heldOffset: 19 }, { heldMs: 50 }]
+      expect(await Promise.all(holds.map((hold) => startOf(limit, rows, 1000, hold)))).to.deep.equal([30, 10, 20])
     })
 
     it('passes a chunk of 0.18 that has no records', async () => {
@@ -77,9 +89,9 @@ describe('the retention of a tiered partition', () => {
     it('counts the untimed records of 0.18 from the next upload whose time is known', async () => {
       const old = await oldChunk([untimed.finish()])
       const chunks = [old, chunk(10, 20), chunk(20, 30, { uploadedMs: 500 }), chunk(30, 40, { uploadedMs: 590 })]
-      expect(await startsAt([600, 601], { chunks, tailSinceMs: 590 })).to.deep.equal([0, 40])
+      expect(await startsAt([600, 601], { chunks, tailSinceMs: 590 })).to.deep.equal([0, 30])
       const pages = [await objects.putPage(1, chunks)]
-      expect(await startsAt([600, 601], { pages, tailSinceMs: 590 })).to.deep.equal([0, 40])
+      expect(await startsAt([600, 601], { pages, tailSinceMs: 590 })).to.deep.equal([0, 30])
       expect(await startsAt([600, 601], { chunks: [old], tailSinceMs: 500 })).to.deep.equal([0, 10])
       expect(await startsAt([601], { chunks: [old] })).to.deep.equal([0])
     })

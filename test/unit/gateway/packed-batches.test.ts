@@ -3,6 +3,7 @@
  * Runs on: the test process; the shard is a fake one that takes everything.
  */
 import { expect } from 'chai'
+import { anyKeys } from '#core/storage/log/key-rules.js'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { errorNameOf } from '#core/base/errors/error-table.js'
 import { batchProblems, codecNames, RecordBatchView } from '#core/storage/log/record-batch.js'
@@ -134,12 +135,12 @@ describe('the quick check of a small batch', () => {
   const passes = (records: object[], rules = {}) => {
     const batch = new RecordBatchView(batchAround(packs[2]!(recordsOf(records)), { count: records.length, codec: 3 }))
     const unpack = realCodecs.quickUnpackerOf!(3)!
-    return passesQuickCheck(batch, unpack, { needsKeys: false, limits, nowMs: baseTimestamp, ...rules })
+    return passesQuickCheck(batch, unpack, { keys: anyKeys, limits, nowMs: baseTimestamp, ...rules })
   }
 
   it('passes only what needs neither a refusal nor a correction', () => {
     expect(passes([{}, { timestampDelta: -500 }])).to.equal(true)
-    expect(passes([{}], { needsKeys: true }), 'no key').to.equal(false)
+    expect(passes([{}], { keys: { ...anyKeys, needsKeys: true } }), 'no key').to.equal(false)
     expect(passes([{}, { timestampDelta: -5000 }]), 'too old').to.equal(false)
     expect(passes([{}], { nowMs: baseTimestamp - 5000 }), 'too new').to.equal(false)
     expect(passes([{}, { timestampDelta: 5 }]), 'a wrong max timestamp').to.equal(false)

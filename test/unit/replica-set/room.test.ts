@@ -16,7 +16,7 @@ describe('a copy without room', () => {
     three.wait(1100)
     for (const { partitions, run } of three.brokers) {
       const partition = partitions.get(partitionId)!
-      partition.configure({ ...partition.config, retentionBytes: 100_000 })
+      partition.configure({ ...partition.config, retentionBytes: 100_000 }, partition.keyRules)
       run!.shards[0]!.shard.applyRetention(run!.nowMs)
     }
     three.wait(500)

@@ -294,6 +294,7 @@ describe('retention', () => {
 
   it('removes by the largest time of a segment, also the last one', () => {
     const disk = memoryDisk()
+    disk.nowMs = () => 1
     const log = newLog(disk, { ...smallConfig, retentionMs: 1000 })
     appendSingles(log, 100)
     log.syncAll()

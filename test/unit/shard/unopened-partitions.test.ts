@@ -64,6 +64,7 @@ describe('unopened partitions', () => {
   beforeEach(() => {
     random = new Random(1)
     disk = new MemoryDisk({ random })
+    disk.nowMs = () => startMs
     for (const name of ['journals', 'topics']) disk.makeFolder(`/data/${name}`)
   })
 

@@ -72,10 +72,7 @@ function* replaceAll(
   return hasAll
 }
 
-/**
- * A segment's largest timestamp should come from a record. But a segment without any timestamp would start ageing again
- * from this pass.
- */
+/** A segment's largest timestamp should come from a record, if it has one. */
 function timeOfEmpty(batch: RecordBatchView, { maxTimestamp }: SegmentStage, endOffset: number): number {
   if (maxTimestamp > 0) return maxTimestamp
   return batch.lastOffset + 1 === endOffset ? batch.maxTimestamp : Math.min(0, batch.maxTimestamp)
@@ -89,7 +86,6 @@ function* rewrite(
   outcomes: AbortedBatches,
 ): Work<StagedSegment | undefined> {
   const { endOffset } = group.at(-1)!
-  const writeMs = Math.max(...group.map(({ untimedWriteMs }) => untimedWriteMs))
   const stage = new SegmentStage(space, group[0]!.baseOffset)
   try {
     for (const segment of group) {
@@ -102,14 +98,11 @@ function* rewrite(
         const isDead = outcomes.isAborted(batch) || space.isExpired(batch.maxTimestamp, segment)
         const left = isDead ? filter.drop(batch) : filter.filter(batch)
         if (left !== undefined) stage.add(left)
-        // A segment ages by its file's modification time only if its first batch has no timestamp.
-        else if (space.mustStay(batch, endOffset) || (writeMs >= 0 && stage.isEmpty)) {
-          stage.add(emptied(batch, writeMs < 0 ? timeOfEmpty(batch, stage, endOffset) : -1))
-        }
+        else if (space.mustStay(batch, endOffset)) stage.add(emptied(batch, timeOfEmpty(batch, stage, endOffset)))
         yield filter.handledBytes + (left?.sizeBytes ?? 0)
       }
     }
-    const staged = stage.finish(writeMs)
+    const staged = stage.finish(Math.max(...group.map(({ writtenMs }) => writtenMs)))
     assert(staged.endOffset === endOffset, 'a compacted segment ends before the next one begins')
     return staged
   } catch (error) {

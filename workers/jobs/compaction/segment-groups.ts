@@ -38,15 +38,14 @@ function canMerge(group: readonly CountedSegment[], config: TopicConfig, maxLive
   if (group.length > maxSegments || last.endOffset - first.baseOffset > maxOffsets) return false
   if (sum(liveBytesOf) > maxLiveBytes || sum(({ sizeBytes }) => sizeBytes) > maxSourceBytes) return false
   const isWorthIt = group.every((segment) => isChanged(segment) || segment.sizeBytes <= config.segmentBytes / 4)
-  const areAlike = config.retentionMs < 0 || first.untimedWriteMs < 0 === last.untimedWriteMs < 0
-  return isWorthIt && areAlike && periodOf(first, config) === periodOf(last, config)
+  return isWorthIt && periodOf(first, config) === periodOf(last, config)
 }
 
 /**
  * A segment expires with its newest record, so old records that kept being merged with newer ones would never expire.
- * Thinning removes them one by one, unless they age by their file.
+ * Thinning removes them one by one.
  */
-function periodOf({ maxTimestamp, untimedWriteMs }: CountedSegment, { retentionMs, hasDelays }: TopicConfig): number {
-  if (hasDelays) return retentionMs < 0 ? 0 : Math.floor(untimedWriteMs / Math.max(1, retentionMs / 8))
-  return retentionMs < 0 ? 0 : Math.floor(Math.max(maxTimestamp, untimedWriteMs) / Math.max(1, retentionMs / 8))
+function periodOf({ maxTimestamp, writtenMs }: CountedSegment, { retentionMs, hasDelays }: TopicConfig): number {
+  if (hasDelays || retentionMs < 0) return 0
+  return Math.floor(Math.max(maxTimestamp, writtenMs) / Math.max(1, retentionMs / 8))
 }

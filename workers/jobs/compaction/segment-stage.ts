@@ -29,10 +29,6 @@ export class SegmentStage {
     this.segment = new Segment(space.disk, space.plan.folder, baseOffset, 0, stagedSuffix(this.id)).create()
   }
 
-  get isEmpty(): boolean {
-    return this.bufferedBytes + this.segment.sizeBytes === 0
-  }
-
   add({ bytes, position, sizeBytes, maxTimestamp }: RecordBatchView): void {
     const batch = bytes.subarray(position, position + sizeBytes)
     this.maxTimestamp = Math.max(this.maxTimestamp, maxTimestamp)
@@ -42,15 +38,12 @@ export class SegmentStage {
     this.bufferedBytes += sizeBytes
   }
 
-  /**
-   * The files and their names are durable when this returns. Unless `writeMs` is -1, it becomes the file's time, so
-   * records without timestamps keep their age.
-   */
-  finish(writeMs: number): StagedSegment {
+  /** The files and their names are durable when this returns. `writtenMs` keeps the records' age. */
+  finish(writtenMs: number): StagedSegment {
     const { segment, space, id } = this
     this.flush()
     segment.seal()
-    if (writeMs >= 0) space.disk.setModified(segment.path, writeMs)
+    space.disk.setModified(segment.path, writtenMs)
     for (const path of [segment.indexPath, segment.timeIndexPath]) syncFile(space.disk, path)
     space.disk.syncFolder(space.plan.folder)
     const { baseOffset, endOffset, sizeBytes, maxTimestamp } = segment

@@ -71,8 +71,8 @@ export class Workspace {
   }
 
   /** Whether thinning removes a record, or all those of a batch, with this timestamp. */
-  isExpired(timestamp: number, { untimedWriteMs }: SourceSegment): boolean {
-    return this.plan.config.hasDelays && Math.max(timestamp, untimedWriteMs) < this.plan.expiredMs
+  isExpired(timestamp: number, { writtenMs }: SourceSegment): boolean {
+    return this.plan.config.hasDelays && Math.max(timestamp, writtenMs) < this.plan.expiredMs
   }
 
   closeSources(): void {

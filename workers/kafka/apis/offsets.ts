@@ -2,7 +2,7 @@
  * ListOffsets, OffsetForLeaderEpoch and DeleteRecords.
  * Runs on: Kafka worker. Touches: the shards' rings.
  */
-import { isCompacted, isMigrating } from '#core/base/config/topic-config.js'
+import { hasCompactPolicy, isMigrating } from '#core/base/config/topic-config.js'
 import { errorTable } from '#core/base/errors/error-table.js'
 import { rowOf } from '#core/frontend/auth/authorize.js'
 import { offsetForTime } from '#core/frontend/reads/offset-for-time.js'
@@ -117,7 +117,9 @@ export const offsetForLeaderEpoch = listenerApi(kafka.offsetForLeaderEpochMessag
  */
 function isOnlyCompacted({ broker }: ListenerCall, name: string): boolean {
   const { configs = {}, isInternal = false } = broker.image().topicByName(name) ?? {}
-  return isCompacted(configs) && !configs['cleanup.policy']?.includes('delete') && !isMigrating(configs) && !isInternal
+  return (
+    hasCompactPolicy(configs) && !configs['cleanup.policy']?.includes('delete') && !isMigrating(configs) && !isInternal
+  )
 }
 
 export const deleteRecords = listenerApi(kafka.deleteRecordsMessage, {

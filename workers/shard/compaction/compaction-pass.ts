@@ -61,9 +61,11 @@ export class CompactionPass {
     return this.shard.failure === undefined && this.shard.partitions.get(partition.identity.partitionId) === partition
   }
 
-  /** Changed settings may protect records that the job is about to remove. */
+  /** Changed settings may protect records that the job is about to remove, and so may a queue that has gone back. */
   private get isWanted(): boolean {
-    return this.mayWrite && this.goal.partition.config === this.config
+    const { partition, endOffset } = this.goal
+    const isHeld = this.config.hasDelays && this.shard.coordinators.holds.of(partition).heldOffset < endOffset
+    return this.mayWrite && partition.config === this.config && !isHeld
   }
 
   /** Returns the outcome once the pass is over. */
@@ -107,12 +109,12 @@ export class CompactionPass {
     const { folder, compaction, producers } = partition.log
     const segments = compaction.segments
       .filter(({ baseOffset }) => baseOffset < this.goal.endOffset)
-      .map(({ baseOffset, endOffset, sizeBytes, maxTimestamp, untimedWriteMs }) => ({
+      .map(({ baseOffset, endOffset, sizeBytes, maxTimestamp, writtenMs }) => ({
         baseOffset,
         endOffset,
         sizeBytes,
         maxTimestamp,
-        untimedWriteMs,
+        writtenMs,
       }))
     return {
       partitionId: partition.identity.partitionId,

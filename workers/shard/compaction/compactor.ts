@@ -108,15 +108,19 @@ export class Compactor {
     return freeBytes < 2 * pause.freeBytes && pause.wasRescue === isReached
   }
 
-  private expiredHere({ log, config }: Partition): number {
-    return expiredOffset(log.compaction.checkpoint, config.deleteRetentionMs, this.checkedMs)
+  private expiredHere(partition: Partition): number {
+    const { log, config } = partition
+    const expired = expiredOffset(log.compaction.checkpoint, config.deleteRetentionMs, this.checkedMs)
+    return Math.min(expired, this.shard.coordinators.holds.of(partition).heldTombstoneOffset)
   }
 
   private backlogOf(partition: Partition) {
+    const { config } = partition
     const elsewhere = this.shard.sets?.tombstones.expiredElsewhere(partition) ?? Number.POSITIVE_INFINITY
     const tombstoneLimit = Math.min(this.expiredHere(partition), elsewhere)
-    const endLimit = this.shard.archive.compactableEnd(partition)
-    const expiredMs = this.checkedMs - partition.config.retentionMs
+    const { heldOffset, heldMs } = this.shard.coordinators.holds.of(partition)
+    const endLimit = Math.min(this.shard.archive.compactableEnd(partition), config.hasDelays ? heldOffset : Infinity)
+    const expiredMs = Math.min(this.checkedMs - config.retentionMs, heldMs)
     const backlog = backlogOf(partition, tombstoneLimit, this.checkedMs, endLimit)
     const isDue = backlog.isDue || this.isWorthRescuing(partition, backlog.dirtyBytes)
     return { partition, tombstoneLimit, expiredMs, ...backlog, isDue }

@@ -19,10 +19,8 @@ export function isHeld({ config }: Partition, segments: readonly Readonly<Segmen
 }
 
 /** Every record stays for retention.ms after it was written, whatever its timestamp. */
-export function isOldEnough({ config, log }: Partition, segment: Readonly<Segment>, nowMs: number): boolean {
-  // A pass that was interrupted may have rewritten the file.
-  const wasTaken = segment.endOffset <= log.compaction.checkpoint.wantedOffset
-  return wasTaken || segment.fileModifiedMs < nowMs - config.retentionMs
+export function isOldEnough({ config }: Partition, segment: Readonly<Segment>, nowMs: number): boolean {
+  return segment.writtenMs < nowMs - config.retentionMs
 }
 
 /** The jobs that a pass has kept expire later, even if nothing is written any more. */

@@ -77,11 +77,13 @@ export class LogWriter {
     if (size + batch.sizeBytes > config.segmentBytes || !active.canHold(batch.lastOffset)) return true
     if (active.indexes().isFull(config.segmentIndexBytes)) return true
     const first = active.sizeBytes === 0 ? run.firstTimestamp : active.firstTimestamp
-    // As in Kafka, a segment's age comes from its records' timestamps, so that a replay produces the same segments.
-    // Untimed records need a segment that takes its age from its file; see Segment.
-    if (first >= 0 && batch.maxTimestamp < 0) return batch.recordCount > 0
     // With delays, a timestamp may be a due time. Each later one would start a segment.
-    if (first >= 0 && config.hasDelays !== true) return batch.maxTimestamp - first > config.segmentMs
+    if (first >= 0 && config.hasDelays !== true) {
+      // As in Kafka, a segment's age comes from its records' timestamps, so that a replay produces the same segments.
+      if (batch.maxTimestamp - first > config.segmentMs) return true
+      // Old timestamps may never advance, and each write would renew the segment's retention.
+      if (nowMs - batch.maxTimestamp <= config.segmentMs) return false
+    }
     return active.sizeBytes > 0 && nowMs - active.fileCreatedMs > config.segmentMs
   }
 

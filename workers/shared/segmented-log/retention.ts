@@ -22,7 +22,7 @@ export interface RetentionLimits {
   readonly config: Pick<TopicConfig, 'retentionMs' | 'retentionBytes'>
   readonly logStartOffset: number
   /** Nothing above it is deleted. */
-  readonly highWatermark: number
+  readonly endLimit: number
   readonly durable: DurablePoint
   readonly nowMs: number
 }
@@ -32,12 +32,12 @@ export interface RetentionLimits {
  * retention.ms or exceed retention.bytes.
  */
 export function retentionStart(segments: SegmentList, limits: RetentionLimits): number {
-  const { config, durable, highWatermark, nowMs } = limits
+  const { config, durable, endLimit, nowMs } = limits
   let excessBytes = config.retentionBytes < 0 ? -1 : segments.sizeBytes - config.retentionBytes
   let start = limits.logStartOffset
   for (const [index, segment] of segments.all.entries()) {
     const isDue = segment.endOffset <= start || excessBytes >= segment.sizeBytes || isExpired(segment, config, nowMs)
-    if (!isDue || !isDeletable(segments, index, durable) || segment.endOffset > highWatermark) break
+    if (!isDue || !isDeletable(segments, index, durable) || segment.endOffset > endLimit) break
     excessBytes -= segment.sizeBytes
     start = Math.max(start, segment.endOffset)
   }

@@ -4,9 +4,6 @@
  *
  * Figures change only after the bytes are written, so that a failed write leaves the segment as it was. The next write
  * overwrites whatever the failed one left behind.
- *
- * A batch is untimed if its largest timestamp is negative. A segment that begins with such a batch takes its age from
- * its file. LogWriter puts untimed batches into no other segment, so older records never make them expire early.
  */
 import { assert } from '#core/base/errors/assert.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
@@ -85,18 +82,14 @@ export class Segment {
     return (this.createdMs ||= this.disk.timesOf(this.path).createdMs)
   }
 
-  get fileModifiedMs(): number {
+  /** When its last record was written. Compaction keeps that time. */
+  get writtenMs(): number {
     return this.disk.timesOf(this.path).modifiedMs
   }
 
-  /** When its file was last written, or -1 if its age comes from its timestamps. */
-  get untimedWriteMs(): number {
-    return this.firstTimestamp < 0 ? this.fileModifiedMs : -1
-  }
-
-  /** Whether all of its records date from before `timeMs`. False if it is empty. */
+  /** Whether all of its records date from before `timeMs`, and were written before it. False if it is empty. */
   isOlderThan(timeMs: number): boolean {
-    return this.sizeBytes > 0 && this.maxTimestamp < timeMs && this.untimedWriteMs < timeMs
+    return this.sizeBytes > 0 && this.maxTimestamp < timeMs && this.writtenMs < timeMs
   }
 
   /** Creates the file, emptying any leftover with the same name. */

@@ -459,13 +459,13 @@ export class SegmentedLog {
    * Returns the log start that retention calls for (see retention.ts). If the active segment has expired too, it is
    * sealed first.
    */
-  retentionStart(nowMs: number, highWatermark: number): number {
+  retentionStart(nowMs: number, endLimit: number): number {
     const { segments } = this
     const { config } = this.writer
     const isAllExpired = segments.all.every((segment) => isExpired(segment, config, nowMs))
-    if (isAllExpired && this.endOffset <= highWatermark) this.roll(nowMs)
+    if (isAllExpired && this.endOffset <= endLimit) this.roll(nowMs)
     const { durable, startOffset: logStartOffset } = this
-    return retentionStart(segments, { config, logStartOffset, highWatermark, durable, nowMs })
+    return retentionStart(segments, { config, logStartOffset, endLimit, durable, nowMs })
   }
 
   /** Whether there is a segment that `deleteRecordsUpTo` would delete. */

@@ -4,7 +4,7 @@
  */
 import { encodeUtf8 } from '#core/base/bytes/utf8.js'
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
-import { withKeys } from '../../operations/keys.js'
+import { findLatest, withKeys } from '../../operations/keys.js'
 import type { KeyIndex, KeyRange, LatestRecord, RangeOptions } from '../../keys/key-index.js'
 import { partitionForKey } from '#core/storage/log/murmur2.js'
 import type { TopicImage } from '#core/cluster/metadata/metadata-image.js'
@@ -22,8 +22,9 @@ export class OneKey {
   readonly call: Call
   readonly topic: TopicImage
   readonly bytes: Uint8Array
-  readonly partition: number
-  readonly partitionId: number
+  /** These two follow the key if `value` finds it elsewhere. */
+  partition: number
+  partitionId: number
   /** Ends the wait for a change. */
   interrupt = (): void => undefined
 
@@ -44,7 +45,9 @@ export class OneKey {
 
   /** A deleted key has no record. */
   async value(coverOffset = -1): Promise<LatestRecord> {
-    const latest = await this.ask((keys) => keys.latest(this.partitionId, this.bytes, { coverOffset }))
+    const latest = await this.ask((keys) => findLatest(keys, this.topic, this.partitionId, this.bytes, coverOffset))
+    this.partitionId = latest.partitionId
+    this.partition = this.topic.partitions.findIndex(({ partitionId }) => partitionId === latest.partitionId)
     return latest.record?.value === null ? { ...latest, record: undefined } : latest
   }
 
