@@ -3,6 +3,7 @@
  * Runs on: the test process.
  */
 import { execFileSync } from 'node:child_process'
+import { totalmem } from 'node:os'
 import { expect } from 'chai'
 import { diskSpaceOf } from '#core/base/bytes/disk-space.js'
 import { cpuQuota } from '#src/broker/config/shard-count.js'
@@ -40,21 +41,31 @@ describe('disk space', () => {
   })
 })
 
-describe('--max-old-space-size', () => {
-  it("leaves a broker's thread the heap that it asks for, and still applies to the program's own", () => {
-    const guarded = new URL('../../../src/broker/threads/guarded-worker.js', import.meta.url)
-    const program = `
-      const { once } = require('node:events')
-      const { Worker } = require('node:worker_threads')
-      const limit = "require('node:v8').getHeapStatistics().heap_size_limit / 2 ** 20"
-      const report = "require('node:worker_threads').parentPort.postMessage(" + limit + ')'
-      const options = { eval: true, resourceLimits: { maxOldGenerationSizeMb: 512 } }
-      import('${guarded.href}').then(async ({ GuardedWorker }) => {
-        for (const Kind of [GuardedWorker, Worker]) console.log((await once(new Kind(report, options), 'message'))[0])
-      })`
-    const env = { ...process.env, NODE_OPTIONS: '--max-old-space-size=128' }
-    const [ours, theirs] = execFileSync(process.execPath, ['-e', program], { env, encoding: 'utf8' }).split('\n')
-    expect(Number(ours)).to.be.at.least(512)
-    expect(Number(theirs)).to.be.within(128, 400)
-  })
+describe('a heap flag of the process', () => {
+  const guarded = new URL('../../../src/broker/threads/guarded-worker.js', import.meta.url)
+  const program = `
+    const { once } = require('node:events')
+    const { Worker } = require('node:worker_threads')
+    const limit = "require('node:v8').getHeapStatistics().heap_size_limit / 2 ** 20"
+    const report = "require('node:worker_threads').parentPort.postMessage(" + limit + ')'
+    const options = { eval: true, resourceLimits: { maxOldGenerationSizeMb: 512 } }
+    import('${guarded.href}').then(async ({ GuardedWorker }) => {
+      for (const Kind of [Worker, GuardedWorker, Worker]) console.log((await once(new Kind(report, options), 'message'))[0])
+    })`
+  const percentage = '--max-old-space-size-percentage'
+  const share = ((100 * 128 * 2 ** 20) / Math.min(process.constrainedMemory() || totalmem(), totalmem())).toFixed(3)
+  const cases = [{ NODE_OPTIONS: '--max-old-space-size=128' }, { flags: ['--max-heap-size=200'] }]
+  // Node.js 20 lacks this flag.
+  if (process.allowedNodeEnvironmentFlags.has(percentage))
+    cases.push({ NODE_OPTIONS: `${percentage}=${share}` }, { flags: [percentage, share, '--max-old-space-size=900'] })
+
+  for (const { NODE_OPTIONS = '', flags = [] } of cases) {
+    it(`leaves a broker's thread its heap, and applies to the program's own: ${NODE_OPTIONS || flags.join(' ')}`, () => {
+      const env = { ...process.env, NODE_OPTIONS }
+      const output = execFileSync(process.execPath, [...flags, '-e', program], { env, encoding: 'utf8' })
+      const [before, ours, after] = output.split('\n').map(Number)
+      expect(ours).to.be.at.least(512)
+      expect(after).to.be.within(128, 400).and.equal(before)
+    })
+  }
 })
