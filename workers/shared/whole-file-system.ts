@@ -2,8 +2,8 @@
  * Syncs everything on a file system at once, where Linux reliably reports whether that worked.
  * Runs on: sync worker. Touches: a descriptor of the folder, libc through the optional package koffi.
  *
- * The manual promises the same as an fsync of every file (docs/internals/decisions/0012). Since Linux 5.8 it also
- * promises an error if any write failed since the descriptor was opened or last synced. Older kernels report nothing,
+ * The manual promises the same as an fsync of every file (docs/internals/decisions/0012). Since Linux 5.17 it also
+ * returns an error if any write failed since the descriptor was opened or last synced. Older kernels hide some errors,
  * and other file systems promise less, so there files are synced one by one.
  */
 import { closeSync, constants, fsyncSync, openSync, statfsSync, statSync } from 'node:fs'
@@ -37,10 +37,14 @@ export function openWholeFileSystem(folder: string): WholeFileSystem | undefined
   }
 }
 
-/** Whether this version of Linux reports what syncfs could not write. */
+/**
+ * Whether this version of Linux reports all that syncfs could not write. 5.8 reports failed writes of data, but the
+ * errors of the file system's own step, such as writing its log, need commits 5679897eb104 and 2d86293c7075.
+ * Some older kernels have those too, but a distribution's version doesn't show that.
+ */
 export function reportsErrors(version: string): boolean {
   const [, major, minor] = /^(\d+)\.(\d+)/.exec(version) ?? []
-  return Number(major) > 5 || (Number(major) === 5 && Number(minor) >= 8)
+  return Number(major) > 5 || (Number(major) === 5 && Number(minor) >= 17)
 }
 
 class LinuxFileSystem implements WholeFileSystem {

@@ -104,9 +104,9 @@ describe('many files synced at once', () => {
     }
   })
 
-  it('is believed from Linux 5.8 on, which reports what was not written', () => {
-    const versions = ['5.8.0', '5.10.0-28-amd64', '6.1', '10.0.1'].map(reportsErrors)
+  it('is believed from Linux 5.17 on, which reports what was not written', () => {
+    const versions = ['5.17.0', '5.19.0-28-amd64', '6.1', '10.0.1'].map(reportsErrors)
     expect(versions).to.deep.equal([true, true, true, true])
-    expect(['5.7.19', '4.19.0', '3.10', 'odd'].map(reportsErrors)).to.deep.equal([false, false, false, false])
+    expect(['5.16.20', '5.8.0', '4.19.0', 'odd'].map(reportsErrors)).to.deep.equal([false, false, false, false])
   })
 })
