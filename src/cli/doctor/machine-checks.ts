@@ -20,7 +20,7 @@ export function nodeCheck({ nodeVersion }: Probes): Finding {
   const major = Number(/^v(\d+)\./.exec(nodeVersion)?.[1])
   if (major % 2 === 0) return ok('Node.js', nodeVersion)
   const found = `${nodeVersion} has no long-term support`
-  return warn('Node.js', found, 'Use an even major version: 20, 22, 24.')
+  return warn('Node.js', found, 'Use an even major version: 20, 22, 24 or 26.')
 }
 
 export function frontEndCheck(probes: Probes, config: BrokerConfig): Finding {
