@@ -9,6 +9,7 @@ import { maxPins, maxRestoredByName } from '#core/archive/check-request.js'
 import { maxDeletedTopics } from '#core/archive/next-catalog.js'
 import { defaultMaxDecompressedBytes } from '#core/base/config/buffer-sizes.js'
 import { maxRowsPerRequest, maxSecretsPerRequest } from '#core/frontend/access/row-schemas.js'
+import { maxUntrustedResets, resetOptions } from '#src/broker/gateway/stream-resets.js'
 import { maxOpenQueries } from '#core/frontend/figures/other-brokers.js'
 import { quotaLimits } from '#core/frontend/quotas/quota-limits.js'
 import { maxCopiedOffsets } from '#core/storage/log/copied-batch.js'
@@ -694,6 +695,12 @@ export const limitTable: Readonly<Record<string, readonly LimitRow[]>> = {
       test: 'slow/grpc/limits.test.ts > refuses one call too many',
     },
     {
+      what: 'Cancelled calls of one connection, also in HTTP/2',
+      limit: `${count(resetOptions.streamResetRate)} a second; on Node.js 20, 1,000 and then 33 a second`,
+      effect: 'The broker closes the connection. On Node.js 20 its open calls finish, and an SDK goes on with a new one.',
+      test: 'unit/grpc/connections.test.ts > lets a client cancel many calls',
+    },
+    {
       what: 'Records that wait for a reader',
       limit: 'about 3 MiB, or three larger batches',
       effect: 'The broker stops reading for that call.',
@@ -744,10 +751,16 @@ export const limitTable: Readonly<Record<string, readonly LimitRow[]>> = {
       test: 'unit/http/http2.test.ts > limits what waits without a token',
     },
     {
-      what: 'HTTP/2 streams that a client resets',
-      limit: '1,000, then 33 a second (set by Node.js)',
-      effect: 'The broker closes the connection.',
+      what: 'HTTP/2 streams that a client resets before it has authenticated, also in gRPC',
+      limit: count(maxUntrustedResets),
+      effect: 'The broker takes no more requests on that connection.',
       test: 'unit/http/http2.test.ts > resets streams in a flood',
+    },
+    {
+      what: 'Requests of one connection that wait for their turn, cancelled ones included, also in gRPC',
+      limit: count(fixedLimits.httpWaitingRequests),
+      effect: 'The broker cuts the connection.',
+      test: 'unit/frontend/fair/thread-gate.test.ts > cancelled requests pile up',
     },
     {
       what: 'Requests with a wrong token whose answer is being delayed',

@@ -44,7 +44,7 @@ export class RequestTurns {
     // A tunnel's frame has already had its turn, and its requests must keep their order.
     if (exchange.tunnel !== undefined) task()
     else if (this.turns.tryEnter(account, 'request')) step()
-    else this.wait(exchange.connection ?? exchange, account, step)
+    else this.wait(exchange, account, step)
   }
 
   /** For a request that no other limit counts: one that is refused, or needs no token. */
@@ -61,7 +61,8 @@ export class RequestTurns {
     })
   }
 
-  private wait(lane: object, account: Account, step: () => void): void {
+  private wait(exchange: Exchange, account: Account, step: () => void): void {
+    const lane = exchange.connection ?? exchange
     const waiting = this.waiting.get(lane) ?? { count: 0, account }
     const counted = (): void => {
       waiting.count--
@@ -71,5 +72,7 @@ export class RequestTurns {
     waiting.count++
     waiting.account = account
     this.turns.wait(account, 'request', counted, lane)
+    // A cancelled request frees its place on the socket, but stays here until its turn.
+    if (waiting.count > fixedLimits.httpWaitingRequests) exchange.connection?.cutOff()
   }
 }

@@ -1,7 +1,6 @@
 /**
  * HTTP/2 for TLS clients that ask for it. Browsers open a connection of HTTP/1.1 for each WebSocket.
  * Runs on: main. Touches: sockets.
- * A client that resets streams faster than about 33 a second, after the first 1,000, is stopped by Node.js itself.
  */
 import type { createServer, Http2Server, Http2ServerRequest, Http2ServerResponse, Http2Session } from 'node:http2'
 import { createRequire } from 'node:module'
@@ -10,6 +9,7 @@ import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import { wrongPortHeaders } from '#core/frontend/connections/wrong-port.js'
 import type { NodeConnection } from './node-connection.js'
 import { NodeExchange } from './node-exchange.js'
+import { limitUntrustedResets, resetOptions, whenAccepted } from './stream-resets.js'
 import { isApiPath, lingerMs } from './transport.js'
 
 interface Served {
@@ -34,13 +34,16 @@ export class Http2Sessions {
       maxConcurrentStreams: fixedLimits.httpRequestsPerSocket,
       maxHeaderListSize: fixedLimits.httpHeaderBytes,
     }
-    this.server = http2.createServer({ settings }, (request, response) => this.request(request, response))
+    this.server = http2.createServer({ settings, ...resetOptions }, (request, response) =>
+      this.request(request, response),
+    )
   }
 
   add(socket: TLSSocket, connection: NodeConnection): void {
     this.server.once('session', (session) => {
       const served = { connection, socket, openCount: 0, pageCount: 0 }
       connection.session = session
+      limitUntrustedResets(session, connection)
       this.sessions.set(session, served)
       socket.once('close', () => this.sessions.delete(session))
       // Node.js waits for the client to close its side, which it may never do.
@@ -69,7 +72,7 @@ export class Http2Sessions {
       stream.respond(wrongPortHeaders('main port'), { endStream: true })
       return void request.resume()
     }
-    this.serve(new NodeExchange(request, response, served.connection))
+    whenAccepted(stream, () => this.serve(new NodeExchange(request, response, served.connection)))
   }
 
   retire(): void {

@@ -31,6 +31,10 @@ export class NodeConnection implements HttpConnection {
     this.certificateName = typeof name === 'string' && name !== '' ? name : undefined
   }
 
+  get isTrusted(): boolean {
+    return this.onClose !== undefined
+  }
+
   /** Calls `onClose` when the socket closes or becomes a WebSocket, and again when that WebSocket closes. */
   trust(onClose: () => void): void {
     if (this.socket.destroyed) return onClose()

@@ -19,6 +19,7 @@ import type { HttpApiOptions } from '#core/frontend/http/http-api.js'
 import type { ThreadGate } from '#core/frontend/fair/thread-gate.js'
 import { listenOn } from '../gateway/listen-error.js'
 import { NodeConnection } from '../gateway/node-connection.js'
+import { limitUntrustedResets, resetOptions, whenAccepted } from '../gateway/stream-resets.js'
 import { lingerMs, plainAddress, type TlsMaterial, type TransportOptions } from '../gateway/transport.js'
 import { UntrustedSockets } from '../gateway/untrusted-sockets.js'
 import { clientRule, handshakeTimeoutMs, keyOf, secureContextOf } from '../gateway/ws-server.js'
@@ -40,11 +41,14 @@ export interface IncomingCall {
   readonly connection: NodeConnection
   /** The connection's open calls, including this one. */
   readonly openCount: number
+  /** On the event loop's clock. */
+  readonly arrivedMs: number
 }
 
 const load = createRequire(import.meta.url)
 const socketOptions = { noDelay: true, keepAlive: true, keepAliveInitialDelay: 60_000 }
 const http2Options = {
+  ...resetOptions,
   // Clients wait silently at HTTP/2's own limit. Ours is lower, so that they get an error.
   settings: {
     maxConcurrentStreams: fixedLimits.grpcCallsPerSocket + 100,
@@ -134,6 +138,7 @@ export class GrpcListener {
     })
     let openCount = 0
     connection.session = session
+    limitUntrustedResets(session, connection)
     this.sessions.add(session)
     socket.once('close', () => this.sessions.delete(session))
     // Node.js waits for the client to close its side, which it may never do.
@@ -143,9 +148,10 @@ export class GrpcListener {
     session.on('stream', (stream: ServerHttp2Stream, headers: IncomingHttpHeaders) => {
       // `close` follows every error, and ends the call.
       stream.on('error', () => undefined).on('close', () => openCount--)
-      const incoming = { stream, headers, connection, openCount: ++openCount }
-      if (this.api === undefined) void this.loadAndServe(incoming)
-      else this.api.accept(incoming)
+      const incoming = { stream, headers, connection, openCount: ++openCount, arrivedMs: performance.now() }
+      whenAccepted(stream, () =>
+        this.api === undefined ? void this.loadAndServe(incoming) : this.api.accept(incoming),
+      )
     })
   }
 

@@ -13,6 +13,7 @@ import { selfSigned } from '../../support/certificates.js'
 import { until } from '../../support/cluster-fixture.js'
 import { GatewayFixture } from '../../support/gateway-fixture.js'
 import { BareRequest } from '../../support/http-client.js'
+import { outlastsResets } from '../../support/stream-resets.js'
 
 const records = '/v1/topics/t/records'
 const { token, tokenHash } = createToken()
@@ -113,13 +114,12 @@ describe('HTTP/2', () => {
     for (const one of sessions) one.destroy()
   })
 
-  it('ends a connection that resets streams in a flood', async () => {
-    for (let round = 0; !session.closed && !session.destroyed; round++) {
-      expect(round).to.be.below(100)
-      const streams = Array.from({ length: 100 }, () => request('POST', records))
-      await new Promise((resolve) => session.ping(resolve))
-      for (const stream of streams) stream.destroy()
-      await new Promise(setImmediate)
-    }
+  it('ends a connection that resets streams in a flood without a token', async () => {
+    const open = () => session.request({ ':method': 'POST', ':path': records }).on('error', ignore)
+    expect(await outlastsResets(session, open)).to.equal(false)
+  })
+
+  it('lets a client with a token cancel many requests, unless Node.js forbids it', async () => {
+    expect(await outlastsResets(session, () => request('POST', records))).to.equal(!process.version.startsWith('v20.'))
   })
 })

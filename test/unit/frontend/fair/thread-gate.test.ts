@@ -147,4 +147,14 @@ describe("a thread's gate", () => {
     thread.runTurns()
     expect(events.slice(0, 3)).to.deep.equal(['cut flooder', 'flooder', 'other'])
   })
+
+  it('closes a connection whose cancelled requests pile up', () => {
+    const requests = new RequestTurns(thread.turns)
+    let cutCount = 0
+    const exchange = { connection: { cutOff: () => void cutCount++ } } as Exchange
+    thread.turns.reserve(turnMs)
+    for (let count = 0; count <= fixedLimits.httpWaitingRequests; count++)
+      requests.run(exchange, noisy, () => undefined)
+    expect(cutCount).to.equal(1)
+  })
 })
