@@ -8,6 +8,7 @@ import type { Exchange } from '#core/frontend/http/exchange.js'
 import { HttpApi } from '#core/frontend/http/http-api.js'
 import type { CallMetrics } from '#core/frontend/http/http-metrics.js'
 import type { Route } from '#core/frontend/http/route.js'
+import { invalid, shown } from '#core/frontend/validation/problem.js'
 import type { MetricsWriter } from '#core/threads/metrics/shared-metrics.js'
 import { httpFormats } from '../gateway/http-formats.js'
 import { GrpcCall } from './grpc-call.js'
@@ -71,11 +72,29 @@ export class GrpcApi extends HttpApi {
       const text = "This port serves gRPC. The console and the HTTP API are on the broker's main port.\n"
       return exchange.answer(415, { 'content-type': 'text/plain' }, text)
     }
-    if (incoming.openCount <= fixedLimits.grpcCallsPerSocket) return this.serve(exchange)
-    const what = `this connection already has ${fixedLimits.grpcCallsPerSocket} open calls`
-    const advice = { remedy: 'End some, or open another connection.', retriable: false }
-    exchange.trailers = trailersOf(new StreamBusError('THROTTLING_QUOTA_EXCEEDED', what, advice))
+    const refusal = this.refusalOf(exchange, incoming.openCount)
+    if (refusal === undefined) return this.serve(exchange)
+    exchange.trailers = { ...trailersOf(refusal), ...(refusal.retriable && { 'streambus-retry': 'safe' }) }
     exchange.end()
+  }
+
+  private refusalOf(exchange: GrpcExchange, openCount: number): StreamBusError | undefined {
+    if (openCount > fixedLimits.grpcCallsPerSocket) {
+      const what = `this connection already has ${fixedLimits.grpcCallsPerSocket} open calls`
+      const advice = { remedy: 'End some, or open another connection.', retriable: false }
+      return new StreamBusError('THROTTLING_QUOTA_EXCEEDED', what, advice)
+    }
+    // This precedes the token's check, because a client would give up on a wrong token instead of moving on.
+    const clusterId = exchange.header('streambus-cluster-id')
+    if (clusterId !== undefined && clusterId !== this.services.context.cluster.image().clusterId) {
+      const what = `this address leads to another cluster than ${shown(clusterId)}`
+      const remedy = "Correct the grpcAdvertisedAddress of that cluster's brokers, or turn off discovery."
+      return new StreamBusError('NETWORK_EXCEPTION', what, { remedy })
+    }
+    if (!Number.isNaN(exchange.deadlineMs)) return undefined
+    return invalid(
+      `grpc-timeout is ${shown(exchange.header('grpc-timeout'))}; expected a number and a unit, such as 500m`,
+    )
   }
 
   protected override newCall(exchange: Exchange, number: number): GrpcCall {

@@ -17,7 +17,7 @@ import type { GrpcExchange } from './grpc-exchange.js'
 import { inflated, inflatedSizeOf } from './gzip.js'
 import { messageHeadBytes, MessageReader, tooLarge } from './message-reader.js'
 import type { PooledBytes } from './pooled-bytes.js'
-import { asTemporary, statusOf, trailersOf } from './status.js'
+import { asTemporary, Status, statusOf, trailersOf } from './status.js'
 
 /** Proxies don't pass HTTP/2's pings on, so a quiet call gets an empty message. */
 const framing: Framing = { keepAlive: '\0'.repeat(messageHeadBytes), failure: () => '' }
@@ -74,9 +74,32 @@ export class GrpcCall extends OpenCall {
     if (this.quota !== undefined) await this.quota.received(sizeBytes)
     await this.formats.turn(this, sizeBytes)
     this.keep(-sizeBytes)
+    this.endIfLate()
     if (this.isClosed) throw requestEnded()
     this.lastMessage = message?.memory
     return bytes
+  }
+
+  override produce(partitionId: number, bytes: Uint8Array): Promise<number> {
+    this.endIfLate()
+    return super.produce(partitionId, bytes)
+  }
+
+  override tick(nowMs: number): void {
+    this.endIfLate()
+    super.tick(nowMs)
+  }
+
+  /** The client's own cancellation may be lost or late, and no write may begin after the client has given up. */
+  private endIfLate(): void {
+    const { exchange } = this
+    if (this.isClosed || this.services.context.loop.nowMs() < exchange.deadlineMs) return
+    const error = new StreamBusError(
+      'REQUEST_TIMED_OUT',
+      `the call's grpc-timeout of ${this.header('grpc-timeout')} has passed`,
+    )
+    exchange.trailers = { ...trailersOf(error), 'grpc-status': Status.DEADLINE_EXCEEDED }
+    this.end()
   }
 
   private get maxMessageBytes(): number {

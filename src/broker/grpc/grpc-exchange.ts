@@ -14,6 +14,14 @@ import type { PooledBytes } from './pooled-bytes.js'
 import { Status } from './status.js'
 
 const head = { ':status': 200, 'content-type': 'application/grpc', 'grpc-accept-encoding': 'identity,gzip' }
+const unitsInMs = { H: 3_600_000, M: 60_000, S: 1000, m: 1, u: 1e-3, n: 1e-6 }
+
+/** Reads `grpc-timeout`. Returns NaN if it is malformed. */
+function timeoutMsOf(text: string | undefined): number {
+  if (text === undefined) return Number.POSITIVE_INFINITY
+  const [, count, unit] = /^(\d+)([HMSmun])$/.exec(text) ?? []
+  return Number(count) * unitsInMs[unit as keyof typeof unitsInMs]
+}
 
 export class GrpcExchange implements Exchange {
   readonly stream: ServerHttp2Stream
@@ -25,6 +33,8 @@ export class GrpcExchange implements Exchange {
   readonly certificateName: string | undefined
   /** The client compresses its requests, and accepts compressed responses. */
   readonly wantsGzip: boolean
+  /** When the client gives up, on the event loop's clock. NaN if its header is malformed. */
+  readonly deadlineMs: number
   /** Stays empty, because MessageReader reads the stream. */
   readonly body: RequestBody
   isOver: boolean
@@ -36,7 +46,10 @@ export class GrpcExchange implements Exchange {
   private readonly headers: IncomingHttpHeaders
   private readonly onStatus: (status: string | undefined) => void
 
-  constructor({ stream, headers, connection }: IncomingCall, onStatus: (status: string | undefined) => void) {
+  constructor(
+    { stream, headers, connection, arrivedMs }: IncomingCall,
+    onStatus: (status: string | undefined) => void,
+  ) {
     this.stream = stream
     this.headers = headers
     this.connection = connection
@@ -47,6 +60,7 @@ export class GrpcExchange implements Exchange {
     this.certificateName = connection.certificateName
     this.wantsGzip =
       this.header('grpc-encoding') === 'gzip' && /\bgzip\b/.test(this.header('grpc-accept-encoding') ?? '')
+    this.deadlineMs = arrivedMs + timeoutMsOf(this.header('grpc-timeout'))
     this.body = new RequestBody(stream)
     this.isOver = !this.isWritable
     if (this.isOver) stream.destroy()

@@ -9,6 +9,7 @@ import type { Headers } from '#core/frontend/http/call.js'
 export const Status = {
   OK: '0',
   INVALID_ARGUMENT: '3',
+  DEADLINE_EXCEEDED: '4',
   NOT_FOUND: '5',
   ALREADY_EXISTS: '6',
   PERMISSION_DENIED: '7',

@@ -12,6 +12,7 @@ import { SendRequestSchema } from '#src/broker/grpc/generated/streambus.generate
 import { connect } from '#src/client/index.js'
 import { failureOf, framed, GrpcClient } from '../../support/grpc-client.js'
 import type { KafkaFixture } from '../../support/kafka-fixture.js'
+import { outlastsResets, sendAfterResets } from '../../support/stream-resets.js'
 import { useBroker } from './fixture.js'
 
 describe('a connection over gRPC', () => {
@@ -77,6 +78,48 @@ describe('a connection over gRPC', () => {
     } finally {
       await client.close()
     }
+  })
+
+  it('ends a call at its deadline, and begins no write after it', async () => {
+    await grpc.fill(topic, ['early'])
+    grpc.headers = { 'grpc-timeout': '1n' }
+    const late = { status: 4, name: 'REQUEST_TIMED_OUT' }
+    expect(await failureOf(grpc.fill(topic, ['late']))).to.include(late)
+    expect(await failureOf(grpc.ask('DeleteTopic', { name: topic }))).to.include(late)
+    grpc.headers = { 'grpc-timeout': '50m' }
+    for (const call of [grpc.open('CreateTopic'), grpc.open('Subscribe', { topic })])
+      expect(await failureOf(call.ended)).to.include(late)
+    for (const timeout of ['1H', '2M', '120S', '120000m', '99999999u']) {
+      grpc.headers = { 'grpc-timeout': timeout }
+      expect(await grpc.values(topic)).to.deep.equal(['early'])
+    }
+    grpc.headers = { 'grpc-timeout': '5s' }
+    const { status, message } = await failureOf(grpc.ask('Check'))
+    expect([status, message.includes('grpc-timeout is "5s"')]).to.deep.equal([3, true])
+  })
+
+  it('refuses a call that is meant for another cluster', async () => {
+    const { clusterId } = await grpc.ask('DescribeCluster')
+    grpc.headers = { 'streambus-cluster-id': 'another' }
+    const failure: any = await failureOf(grpc.fill(topic, ['stray']))
+    expect([failure.status, failure.trailers['streambus-retry']]).to.deep.equal([14, 'safe'])
+    grpc.headers = { 'streambus-cluster-id': clusterId }
+    expect(await grpc.values(topic)).to.deep.equal([])
+  })
+
+  it('lets a client cancel many calls, unless Node.js forbids it', async () => {
+    const isKept = await outlastsResets(grpc.session, () => grpc.open('Subscribe').stream)
+    expect(isKept).to.equal(!process.version.startsWith('v20.'))
+  })
+
+  it('stores nothing of a call that a GOAWAY calls unaccepted, because its client will repeat it', async () => {
+    const outcome = await sendAfterResets(
+      fixture.broker.grpcAddress,
+      '/streambus.v1.RecordService/Send',
+      framed(sending('once')),
+    )
+    await grpc.fill(topic, ['last'])
+    expect(await grpc.values(topic)).to.deep.equal(outcome === 'answered' ? ['once', 'last'] : ['last'])
   })
 
   it('is refused at the Kafka port, with the name of the right one', async () => {
