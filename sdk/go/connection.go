@@ -98,7 +98,7 @@ func (a *attempt) run(ctx context.Context, token *string, call func(context.Cont
 	defer context.AfterFunc(a.scope, func() { cancel(silenceError()) })()
 	err := a.conn.verify(ctx, a.visit, token)
 	if err == nil {
-		err = call(a.conn.withHeaders(ctx, *token), a)
+		err = call(a.conn.withHeaders(ctx, a.broker, *token), a)
 	}
 	if a.scope.Err() != nil && errors.Is(err, context.Canceled) {
 		return silenceError()
@@ -107,13 +107,16 @@ func (a *attempt) run(ctx context.Context, token *string, call func(context.Cont
 }
 
 // withHeaders replaces any metadata that the program has attached for other services.
-func (c *connection) withHeaders(ctx context.Context, token string) context.Context {
+func (c *connection) withHeaders(ctx context.Context, to *broker, token string) context.Context {
 	headers := traceMetadata(ctx)
 	if token != "" {
 		headers.Set("authorization", "Bearer "+token)
 	}
 	if c.config.name != "" {
 		headers.Set("streambus-client-name", c.config.name)
+	}
+	if to.learned {
+		headers.Set("streambus-cluster-id", c.brokers.cluster())
 	}
 	return metadata.NewOutgoingContext(ctx, headers)
 }

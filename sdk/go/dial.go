@@ -108,7 +108,8 @@ func (c *connection) open(caller context.Context, addresses []address) error {
 }
 
 func (c *connection) newBroker(a address) (*broker, error) {
-	calls := []grpc.CallOption{grpc.MaxCallRecvMsgSize(maxMessageBytes)}
+	// The library repeats a call that the broker never accepted, but only if it has kept the request.
+	calls := []grpc.CallOption{grpc.MaxCallRecvMsgSize(maxMessageBytes), grpc.MaxRetryRPCBufferSize(maxMessageBytes)}
 	if c.config.gzip {
 		calls = append(calls, grpc.UseCompressor(gzip.Name))
 	}
@@ -135,7 +136,7 @@ func (c *connection) check(ctx context.Context, b *broker, limit time.Duration) 
 	ctx, cancel := withAnswerWithin(ctx, limit)
 	defer cancel()
 	checked := make(chan error, 1)
-	go func() { checked <- checkHealth(c.withHeaders(ctx, ""), b.channel) }()
+	go func() { checked <- checkHealth(c.withHeaders(ctx, b, ""), b.channel) }()
 	select {
 	case err := <-checked:
 		if status.Code(err) != codes.Unavailable {

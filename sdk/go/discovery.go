@@ -78,10 +78,10 @@ func (l *brokerList) replaceLearned(clusterID string, addresses []address, open 
 	}
 }
 
-func (l *brokerList) isOf(clusterID string) bool {
+func (l *brokerList) cluster() string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return clusterID == l.clusterID
+	return l.clusterID
 }
 
 func (l *brokerList) close() {
@@ -123,6 +123,7 @@ func (c *connection) discover(ctx context.Context, b *broker, token string) {
 }
 
 // verify keeps records away from another cluster: behind NAT, an advertised address may lead anywhere.
+// It covers brokers that ignore streambus-cluster-id.
 // Every failure is transient, so that the client goes on to the next address.
 func (c *connection) verify(ctx context.Context, v *visit, token *string) error {
 	if !v.learned || v.verified.Load() {
@@ -137,7 +138,7 @@ func (c *connection) verify(ctx context.Context, v *visit, token *string) error 
 		failure.transient = true
 		return failure
 	}
-	if !c.brokers.isOf(cluster.ClusterId) {
+	if cluster.ClusterId != c.brokers.cluster() {
 		return networkError("the learned address " + v.hostPort + " belongs to another cluster")
 	}
 	v.verified.Store(true)
@@ -145,7 +146,7 @@ func (c *connection) verify(ctx context.Context, v *visit, token *string) error 
 }
 
 func (c *connection) lookUp(ctx context.Context, b *broker, token string) (*pb.DescribeClusterResponse, error) {
-	ctx, cancel := context.WithTimeout(c.withHeaders(ctx, token), lookUpTimeout)
+	ctx, cancel := context.WithTimeout(c.withHeaders(ctx, b, token), lookUpTimeout)
 	defer cancel()
 	return pb.NewAdminServiceClient(b.channel).DescribeCluster(ctx, &pb.DescribeClusterRequest{})
 }

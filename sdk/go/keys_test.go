@@ -2,6 +2,7 @@ package streambus
 
 import (
 	"fmt"
+	"sync"
 	"testing"
 )
 
@@ -31,4 +32,24 @@ func TestKeys(t *testing.T) {
 	is(t, keys.Delete(ctx, "a", IfOffset(0)), ErrKeyChanged)
 	is(t, keys.Delete(ctx, "a"), nil)
 	is(t, errorOf(keys.Get(ctx, "a")), ErrKeyNotFound)
+}
+
+func TestCancelledReadsBreakNoWrite(t *testing.T) {
+	ctx, f := setUp(t)
+	topic, table := f.topic(1, "a"), unique()
+	is(t, f.Admin().CreateTopic(ctx, TopicSpec{Name: table, Configs: map[string]string{"key.index": "latest"}}), nil)
+	var tasks sync.WaitGroup
+	for range 32 {
+		tasks.Go(func() {
+			for range 100 {
+				f.first(topic, 1)
+				is(t, errorOf(f.Keys(table).Put(ctx, "a", []byte("1"))), nil)
+			}
+		})
+	}
+	tasks.Wait()
+	equal(t, len(f.warnings), 0)
+	entry, err := f.Keys(table).Get(ctx, "a")
+	is(t, err, nil)
+	equal(t, entry.Offset, 3199)
 }

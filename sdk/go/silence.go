@@ -44,10 +44,10 @@ func (c *connection) watch() {
 // findWitness returns a broker that answers, if b answers neither a ping nor a new connection meanwhile.
 // A ping alone proves nothing: it may be behind a large request, or the whole network may be slow.
 func (c *connection) findWitness(b *broker, others []*broker) *broker {
-	ctx, cancel := context.WithTimeout(c.withHeaders(context.Background(), ""), inquiryLimit)
+	ctx, cancel := context.WithTimeout(context.Background(), inquiryLimit)
 	defer cancel()
 	go func() {
-		_ = checkHealth(ctx, b.channel) // calls notice a failure by themselves
+		_ = checkHealth(c.withHeaders(ctx, b, ""), b.channel) // calls notice a failure by themselves
 		cancel()
 	}()
 	if await(ctx, time.After(pingPatience)) != nil {
@@ -57,7 +57,7 @@ func (c *connection) findWitness(b *broker, others []*broker) *broker {
 	serving := make(chan *broker, 1+len(others))
 	for _, asked := range append(others, b) {
 		go func() {
-			if c.servesNewConnection(ctx, asked.address) {
+			if c.servesNewConnection(c.withHeaders(ctx, asked, ""), asked.address) {
 				serving <- asked
 			}
 		}()

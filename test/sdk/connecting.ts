@@ -2,9 +2,12 @@
  * Scenarios for the client's options: discovery, timeouts, compression, its name, and addresses that are wrong.
  * Runs on: the test process.
  */
+import { once } from 'node:events'
+import { createServer } from 'node:http2'
+import type { AddressInfo } from 'node:net'
 import { expect } from 'chai'
 import { Authority } from '../support/certificates.js'
-import { GrpcClient } from '../support/grpc-client.js'
+import { framed, GrpcClient } from '../support/grpc-client.js'
 import { until } from '../support/until.js'
 import { save } from './access.js'
 import { expectHooksInOrder, expectProcessed, expectReadOnce, expectStoredOnce } from './guarantees.js'
@@ -59,6 +62,39 @@ export async function oneAddress(sdk: Sdk): Promise<void> {
   expect(warnings, `one warning for the outage: ${stranded.report}`).to.have.length(1)
   expect(warnings[0]).to.contain(first)
   expect((await stage.read('results')).map(({ value }) => value)).not.to.contain('late')
+}
+
+/** The cluster advertises an address at which another broker answers, as happens behind a tunnel. */
+export async function otherCluster(sdk: Sdk): Promise<void> {
+  const stranger = await Stage.broker(1)
+  const { cluster } = await Stage.cluster(1, { grpcAdvertisedAddress: stranger.grpc })
+  const producer = sdk.drive(`produce ${cluster.grpcServers[0]} tasks`)
+  producer.send(['early'])
+  await producer.untilAnswered()
+  await cluster.brokers[0]!.kill()
+  producer.send(['late'])
+  const metrics = async () => (await fetch(`${stranger.server.replace(/^ws/, 'http')}/metrics`)).text()
+  // A look-up of the other brokers may precede the record, so one refusal proves nothing.
+  const hasTurnedAway = async () => /grpc_calls_total\{\w+="unavailable"\} ([4-9]|\d\d)/.test(await metrics())
+  await until('the stranger has had calls', async () => producer.lines('stored').length > 1 || (await hasTurnedAway()))
+  expect(await stranger.read('tasks'), producer.report).to.deep.equal([])
+}
+
+export async function deadline(sdk: Sdk): Promise<void> {
+  const timeouts = new Map<unknown, unknown>()
+  const server = createServer().on('stream', (stream, headers) => {
+    timeouts.set(headers[':path'], headers['grpc-timeout'])
+    stream.on('error', () => undefined).resume()
+    stream.respond({ ':status': 200, 'content-type': 'application/grpc' }, { waitForTrailers: true })
+    const isHealth = headers[':path']!.endsWith('/Check')
+    stream.on('wantTrailers', () => stream.sendTrailers({ 'grpc-status': isHealth ? 0 : 7 }))
+    stream.end(isHealth ? framed(Buffer.of(8, 1)) : undefined)
+  })
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  const driver = sdk.drive(`add 127.0.0.1:${(server.address() as AddressInfo).port} jobs`)
+  driver.child.stdin.write('key value 0\n')
+  await failureOf(driver).finally(() => server.close())
+  expect(timeouts.get('/streambus.v1.QueueService/OpenQueue'), driver.report).to.match(/^\d{1,8}[Smu]$/)
 }
 
 export async function compression(sdk: Sdk): Promise<void> {

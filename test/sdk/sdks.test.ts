@@ -6,7 +6,7 @@ import { AssertionError, expect } from 'chai'
 import { skipWithout } from '../kafka/program.js'
 import { expiredToken, mutualTls } from './access.js'
 import { crashingRecord, large, poisonInConsume, poisonInTransform, refusedBySchema, tooLarge } from './bad-records.js'
-import { compression, failedConnect, oneAddress } from './connecting.js'
+import { compression, deadline, failedConnect, oneAddress, otherCluster } from './connecting.js'
 import {
   consumeThroughCuts,
   frozenBroker,
@@ -48,6 +48,8 @@ const scenarios = {
   'replaces an expired token, and fails without a fresh one': expiredToken,
   'uses TLS with a client certificate, and checks the broker': mutualTls,
   'fails over from one address, or warns and times out without discovery': oneAddress,
+  'sends nothing to another cluster at a learned address': otherCluster,
+  'gives the broker the deadline of a call': deadline,
   'compresses in both directions': compression,
   'fails to connect with a wrong port, a silent address or a bad name': failedConnect,
   'starts at a time': startTime,

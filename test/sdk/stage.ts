@@ -79,9 +79,9 @@ export class Stage {
     return stage.createTopics(1)
   }
 
-  static async cluster(partitions: number): Promise<{ stage: Stage; cluster: LocalCluster }> {
+  static async cluster(partitions: number, more: BrokerOptions = {}): Promise<{ stage: Stage; cluster: LocalCluster }> {
     const program = [join(root, 'bin/streambus.js')]
-    const cluster = await LocalCluster.start({ program, config, folder: temporaryFolder() })
+    const cluster = await LocalCluster.start({ program, config: { ...config, ...more }, folder: temporaryFolder() })
     cleanUps.push(() => Promise.all(cluster.brokers.map((broker) => broker.kill())))
     const client = await connect({ servers: cluster.servers })
     const stage = new Stage(client, cluster.servers[0]!, cluster.grpcServers.join(','), partitions)

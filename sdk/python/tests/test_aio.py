@@ -75,3 +75,24 @@ def test_transactions(client: Client, server: str, topic: str) -> None:
 
     asyncio.run(main())
     assert texts(client, output, 1) == ["A"]
+
+
+def test_cancelled_reads_break_no_write(
+    client: Client, server: str, topic: str, caplog: pytest.LogCaptureFixture
+) -> None:
+    fill(client, topic, "a")
+    table = new_topic(client, configs={"key.index": "latest"})
+
+    async def work(other: streambus.aio.Client) -> None:
+        for _ in range(100):
+            async with other.subscribe(topic) as records:
+                await anext(records)
+            await other.keys(table).put("a", "1")
+
+    async def main() -> None:
+        async with streambus.aio.connect(server) as other:
+            await asyncio.gather(*(work(other) for _ in range(32)))
+
+    asyncio.run(main())
+    assert caplog.messages == []
+    assert client.keys(table).put("a", "2").offset == 3200

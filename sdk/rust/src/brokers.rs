@@ -1,5 +1,6 @@
 //! The brokers that a client knows: those that the program gave, followed by those that the cluster reported.
 
+use tonic::metadata::AsciiMetadataValue;
 use tonic::transport::Endpoint;
 
 use crate::address::{self, Transport};
@@ -10,11 +11,13 @@ pub struct Brokers {
     endpoints: Vec<Endpoint>,
     given: usize,
     current: usize,
+    /// That of the learned brokers.
+    pub cluster_id: Option<AsciiMetadataValue>,
 }
 
 impl Brokers {
     pub fn new(endpoints: Vec<Endpoint>, current: usize) -> Self {
-        Self { given: endpoints.len(), endpoints, current }
+        Self { given: endpoints.len(), endpoints, current, cluster_id: None }
     }
 
     pub fn all(&self) -> &[Endpoint] {
@@ -23,6 +26,12 @@ impl Brokers {
 
     pub fn current(&self) -> &Endpoint {
         &self.endpoints[self.current]
+    }
+
+    /// A learned address may lead to another cluster, which refuses calls that name ours.
+    pub fn cluster_id_at(&self, address: &str) -> Option<AsciiMetadataValue> {
+        let is_given = self.endpoints[..self.given].iter().any(|given| address::of(given) == address);
+        self.cluster_id.clone().filter(|_| !is_given)
     }
 
     pub fn advance(&mut self) {

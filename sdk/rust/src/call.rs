@@ -3,11 +3,13 @@
 use std::marker::PhantomData;
 use std::pin::Pin;
 use std::task::{Context, Poll};
+use std::time::Duration;
 
 use bytes::{Buf, BufMut, Bytes};
 use futures_util::Stream;
 use prost::Message;
 use tokio::sync::mpsc;
+use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 use tonic::codec::{Codec, CompressionEncoding, DecodeBuf, Decoder, EncodeBuf, Encoder};
 use tonic::metadata::MetadataMap;
@@ -37,7 +39,7 @@ impl Requests {
 }
 
 /// The requests of a call to the method `M`.
-pub struct Body<M>(Outgoing, PhantomData<M>);
+pub struct Body<M>(Outgoing, Option<Instant>, PhantomData<M>);
 
 impl<M: Method> Body<M> {
     pub fn single(request: &M) -> Self {
@@ -48,7 +50,12 @@ impl<M: Method> Body<M> {
         let (sender, receiver) = mpsc::unbounded_channel();
         let requests = Requests(sender);
         requests.send(first.encode_to_vec());
-        (requests, Self(Outgoing(receiver), PhantomData))
+        (requests, Self(Outgoing(receiver), None, PhantomData))
+    }
+
+    /// The broker ends the call then, and begins no write after it.
+    pub fn deadline(self, deadline: Instant) -> Self {
+        Self(self.0, Some(deadline), PhantomData)
     }
 
     pub async fn send(self, channel: Channel, metadata: MetadataMap, compression: Compression) -> Result<Responses<M>> {
@@ -58,9 +65,13 @@ impl<M: Method> Body<M> {
             grpc = grpc.send_compressed(CompressionEncoding::Gzip);
         }
         grpc.ready().await.map_err(|error| Error::broken(root_cause(&error)))?;
-        let request = Request::from_parts(metadata, Default::default(), self.0);
+        let mut request = Request::from_parts(metadata, Default::default(), self.0);
+        if let Some(deadline) = self.1 {
+            // Tonic rounds down, and its own timer must not end the call before the deadline.
+            request.set_timeout(deadline - Instant::now() + Duration::from_millis(1));
+        }
         let response = grpc.streaming(request, http::uri::PathAndQuery::from_static(M::PATH), BytesCodec).await;
-        Ok(Responses(response.map_err(Error::from_status)?.into_inner(), CancellationToken::new(), PhantomData))
+        Ok(Responses(response.map_err(Error::from_opening)?.into_inner(), CancellationToken::new(), PhantomData))
     }
 }
 

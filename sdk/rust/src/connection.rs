@@ -147,7 +147,7 @@ impl Connection {
 
     pub async fn start<M: Method>(&self, route: Route, body: Body<M>) -> Result<Responses<M>> {
         let Route { channel, abandoned, terms } = route;
-        let mut metadata = self.options.metadata.clone();
+        let mut metadata = self.metadata_at(&terms.address);
         if [proto::PutKeyRequest::PATH, proto::AppendStreamRequest::PATH].contains(&M::PATH) {
             self.tracer.inject(&mut metadata);
         }
@@ -156,6 +156,15 @@ impl Connection {
         }
         let responses = abandoned.run_until_cancelled(body.send(channel, metadata, terms.compression)).await;
         Ok(responses.ok_or_else(Error::silent)??.until(abandoned))
+    }
+
+    /// Returns the metadata without the token.
+    pub fn metadata_at(&self, address: &str) -> MetadataMap {
+        let mut metadata = self.options.metadata.clone();
+        if let Some(cluster_id) = lock(&self.brokers).cluster_id_at(address) {
+            metadata.insert("streambus-cluster-id", cluster_id);
+        }
+        metadata
     }
 
     pub fn outage(&self) -> Option<Error> {
@@ -233,7 +242,11 @@ impl Connection {
             let Some(Ok(Ok(cluster))) = connection.closing.run_until_cancelled(lookup).await else { return };
             let known = lock(&connection.brokers).all().to_vec();
             let learned = brokers::endpoints_of(&cluster.grpc_addresses, &known, &connection.options.transport);
-            lock(&connection.brokers).learn(learned);
+            let mut brokers = lock(&connection.brokers);
+            if !learned.is_empty() {
+                brokers.cluster_id = cluster.cluster_id.parse().ok();
+            }
+            brokers.learn(learned);
         }))
     }
 }

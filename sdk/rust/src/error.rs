@@ -68,6 +68,7 @@ struct Details {
     text: String,
     remedy: String,
     had_no_effect: bool,
+    turned_away: bool,
     unsent: bool,
 }
 
@@ -155,6 +156,23 @@ impl Error {
         Self::new(Code::InvalidArgument, &problem.name, problem.message, &problem.remedy)
     }
 
+    /// For a call that has no response yet. After a GOAWAY, h2 fails only the streams that the broker never accepted.
+    pub(crate) fn from_opening(status: Status) -> Self {
+        let is_turned_away = |cause: &(dyn StdError + 'static)| {
+            cause.downcast_ref::<h2::Error>().is_some_and(|error| error.is_go_away() && error.is_remote())
+                || cause.downcast_ref::<hyper::Error>().is_some_and(hyper::Error::is_canceled)
+        };
+        if !chain(&status).any(is_turned_away) {
+            return Self::from_status(status);
+        }
+        Self(Arc::new(Details { had_no_effect: true, turned_away: true, ..Details::broken(&root_cause(&status)) }))
+    }
+
+    /// Whether the connection was closing, so that the call never began. A new connection may well take it.
+    pub(crate) fn is_turned_away(&self) -> bool {
+        self.0.turned_away
+    }
+
     pub(crate) fn from_status(status: Status) -> Self {
         let trailer = |name| Some(percent_decode(status.metadata().get(name)?.as_bytes()).decode_utf8_lossy());
         let code = status.code();
@@ -167,6 +185,7 @@ impl Error {
                 text: status.message().into(),
                 remedy: trailer("streambus-remedy").unwrap_or_default().into(),
                 had_no_effect: trailer("streambus-retry").is_some_and(|retry| retry == "safe"),
+                turned_away: false,
                 unsent: false,
             },
             (None, Some(source)) => Details {
@@ -186,7 +205,15 @@ const CHECK_EFFECT: &str = "Check the broker. Before you repeat a write, check w
 impl Details {
     fn new(code: Code, name: &str, reason: &str, remedy: &str) -> Self {
         let text = format!("{name}: {}. {remedy}", reason.trim_end_matches('.'));
-        Self { code, name: name.into(), text, remedy: remedy.into(), had_no_effect: false, unsent: false }
+        Self {
+            code,
+            name: name.into(),
+            text,
+            remedy: remedy.into(),
+            had_no_effect: false,
+            turned_away: false,
+            unsent: false,
+        }
     }
 
     fn timed_out(reason: String, last: Option<&Error>, remedy: &str) -> Self {

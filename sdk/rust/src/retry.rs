@@ -1,9 +1,10 @@
 //! The attempts of one operation: which errors are retried, the pauses, and the warning for each outage.
 
+use std::future::pending;
 use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::{Instant, sleep, timeout_at};
 
 use crate::call::{Body, Responses};
 use crate::connection::{Connection, Terms};
@@ -12,6 +13,7 @@ use crate::{Code, Compression, Error, ErrorKind, Result, lock};
 
 const MIN_PAUSE: Duration = Duration::from_millis(50);
 const MAX_PAUSE: Duration = Duration::from_secs(1);
+const MAX_TURNED_AWAY: u32 = 3;
 
 pub struct Retry {
     pub connection: Arc<Connection>,
@@ -19,11 +21,12 @@ pub struct Retry {
     /// Those of the latest attempt.
     terms: Terms,
     last_error: Option<Error>,
+    turned_away: u32,
 }
 
 impl Retry {
     pub fn new(connection: Arc<Connection>) -> Self {
-        Self { connection, pause: MIN_PAUSE, terms: Terms::default(), last_error: None }
+        Self { connection, pause: MIN_PAUSE, terms: Terms::default(), last_error: None, turned_away: 0 }
     }
 
     pub async fn start<M: Method>(&mut self, body: Body<M>) -> Result<Responses<M>> {
@@ -38,13 +41,15 @@ impl Retry {
         limit: Duration,
         repeatable: fn(&Error) -> bool,
     ) -> Result<M::Response> {
+        let deadline = Instant::now() + limit;
         let attempts = async {
             loop {
-                match async { self.start(Body::single(&request)).await?.single().await }.await {
+                match async { self.start(Body::single(&request).deadline(deadline)).await?.single().await }.await {
                     Ok(response) => {
                         self.succeeded();
                         return Ok(response);
                     }
+                    Err(_) if Instant::now() >= deadline => pending().await,
                     Err(error) if repeatable(&error) || self.refuses_gzip(&error) => self.recover(error).await?,
                     Err(error) => {
                         self.connection.move_on(&self.terms, &error);
@@ -53,11 +58,17 @@ impl Retry {
                 }
             }
         };
-        timeout(limit, attempts).await.unwrap_or_else(|_| Err(Error::timed_out(limit, self.last_error.as_ref())))
+        let outcome = timeout_at(deadline, attempts).await;
+        outcome.unwrap_or_else(|_| Err(Error::timed_out(limit, self.last_error.as_ref())))
     }
 
     /// Prepares the next attempt, or returns the error if it is final.
     pub async fn recover(&mut self, error: Error) -> Result<()> {
+        // The channel reconnects by itself. If that doesn't help, this is an outage like any other.
+        if error.is_turned_away() && self.turned_away < MAX_TURNED_AWAY {
+            self.turned_away += 1;
+            return Ok(());
+        }
         let address = &self.terms.address;
         match error.code() {
             Code::Unavailable => self.connection.move_on(&self.terms, &error),
@@ -100,7 +111,7 @@ impl Retry {
 
     /// Makes the next pause short again.
     pub fn reset(&mut self) {
-        (self.pause, self.last_error) = (MIN_PAUSE, None);
+        (self.pause, self.last_error, self.turned_away) = (MIN_PAUSE, None, 0);
     }
 
     /// An older broker refuses a compressed request before it acts on it.

@@ -9,7 +9,7 @@ use tonic::metadata::MetadataMap;
 use tonic::transport::{Channel, Endpoint};
 
 use crate::connection::Connection;
-use crate::{health, lock};
+use crate::{address, health, lock};
 
 const PING_AFTER: Duration = Duration::from_millis(500);
 const IDLE_AFTER: Duration = Duration::from_secs(60);
@@ -29,11 +29,13 @@ pub async fn watch(connection: Weak<Connection>) -> Option<()> {
             _ => PING_AFTER,
         })
         .await;
-        let (route, mut endpoints, metadata) = {
+        let (route, metadata, endpoints) = {
             let connection = connection.upgrade()?;
-            (connection.route().ok()?, connection.endpoints_from_current(), connection.options.metadata.clone())
+            let mut endpoints = connection.endpoints_from_current();
+            endpoints.truncate(1 + MAX_WITNESSES);
+            let metadata: Vec<_> = endpoints.iter().map(|one| connection.metadata_at(address::of(one))).collect();
+            (connection.route().ok()?, metadata, endpoints)
         };
-        endpoints.truncate(1 + MAX_WITNESSES);
         if endpoints.len() == 1 || quiet()? < PING_AFTER {
             continue;
         }
@@ -45,12 +47,12 @@ pub async fn watch(connection: Weak<Connection>) -> Option<()> {
 
 /// Returns a broker that answers, if the first of `endpoints` answers neither a ping nor a new connection meanwhile.
 /// A ping alone proves nothing: it may be behind a large request, or the whole network may be slow.
-async fn find_witness(channel: &Channel, endpoints: &[Endpoint], metadata: &MetadataMap) -> Option<Endpoint> {
+async fn find_witness(channel: &Channel, endpoints: &[Endpoint], metadata: &[MetadataMap]) -> Option<Endpoint> {
     let probes = endpoints.iter().enumerate().map(|(index, endpoint)| {
         Box::pin(async move {
             sleep(PING_PATIENCE).await;
             let start = Instant::now();
-            if !health::is_serving(endpoint.connect_lazy(), metadata).await {
+            if !health::is_serving(endpoint.connect_lazy(), &metadata[index]).await {
                 return Err(());
             }
             if index > 0 {
@@ -64,7 +66,7 @@ async fn find_witness(channel: &Channel, endpoints: &[Endpoint], metadata: &Meta
     tokio::select! {
         biased;
         // Calls notice a failure by themselves.
-        _ = health::is_serving(channel.clone(), metadata) => None,
+        _ = health::is_serving(channel.clone(), &metadata[0]) => None,
         Ok(index @ 1..) = first_answer => Some(endpoints[index].clone()),
     }
 }

@@ -25,6 +25,23 @@ async fn reads_writes_and_lists_keys() -> Result<()> {
     Ok(())
 }
 
+#[tokio::test]
+async fn cancelled_reads_break_no_write() -> Result<()> {
+    let ((client, topic), (_, table)) = (setup(1).await?, setup(1).await?);
+    client.admin().configure_topic(&table, [("key.index", "latest")]).await?;
+    fill(&client, &topic, 0, &["a"]).await?;
+    let work = async || {
+        for _ in 0..100 {
+            first(1, client.subscription(&topic)).await?;
+            client.keys(&table).put("a", "1").await?;
+        }
+        Result::<()>::Ok(())
+    };
+    futures_util::future::try_join_all((0..32).map(|_| work())).await?;
+    assert_eq!(client.keys(&table).get("a").await?.unwrap().offset, 3199);
+    Ok(())
+}
+
 async fn parts(chunks: Items<Chunk>) -> Result<Vec<Bytes>> {
     chunks.map_ok(|chunk| chunk.parts).try_concat().await
 }

@@ -5,6 +5,7 @@ import logging
 import random
 from collections.abc import AsyncIterator, Iterable
 from contextlib import asynccontextmanager, suppress
+from time import monotonic
 from typing import Any, Generic, TypeVar, cast
 
 from google.protobuf.message import Message
@@ -137,8 +138,16 @@ class Retrier:
         remedy = "Check whether it took effect before you repeat it."
         return UnavailableError(StatusCode.DEADLINE_EXCEEDED, "REQUEST_TIMED_OUT", message, remedy)
 
-    async def unary(self, request: Message, response: type[Response], metadata: Iterable[tuple[str, str]]) -> Response:
-        answer: Response = await self._start("unary_unary", request, response, metadata)
+    async def unary(
+        self, request: Message, response: type[Response], metadata: Iterable[tuple[str, str]], seconds: float
+    ) -> Response:
+        """Raise TimeoutError after `seconds`. The broker gets that limit too, and begins no write after it."""
+        try:
+            answer: Response = await self._start("unary_unary", request, response, metadata, seconds)
+        except AioRpcError as error:
+            if error.code() is StatusCode.DEADLINE_EXCEEDED:
+                raise TimeoutError from None
+            raise
         self.note_progress()
         return answer
 
@@ -158,13 +167,18 @@ class Retrier:
         self._route = (self._connection.moves, self._connection.token, self._connection.address)
 
     def _start(
-        self, shape: str, request: Message, response: type[Message], metadata: Iterable[tuple[str, str]] = ()
+        self,
+        shape: str,
+        request: Message,
+        response: type[Message],
+        metadata: Iterable[tuple[str, str]] = (),
+        seconds: float | None = None,
     ) -> Any:
         self._begin()
         metadata = (*metadata, *self._connection.metadata)
         path = _PATHS[request.DESCRIPTOR.name]
         method = getattr(self._connection.channel, shape)(path, type(request).SerializeToString, response.FromString)
-        self._call = method(None if shape == "stream_stream" else request, metadata=metadata)
+        self._call = method(None if shape == "stream_stream" else request, metadata=metadata, timeout=seconds)
         self._connection.calls[self._call] = self._connection.address
         self._call.add_done_callback(self._connection.calls.pop)
         return self._call
@@ -189,7 +203,7 @@ async def call(
 ) -> Response:
     """Make a call with one answer. Unless it `is_repeatable`, it is repeated only if it surely had no effect."""
     name = request.DESCRIPTOR.name.removesuffix("Request")
-    retrier = Retrier(connection, name)
+    retrier, deadline = Retrier(connection, name), monotonic() + seconds
     try:
         async with asyncio.timeout(seconds):
             while True:
@@ -198,7 +212,7 @@ async def call(
                         if cause := await check_health(connection.channel, connection.options.metadata):
                             raise broken(cause)
                     retrier.is_repeatable = is_repeatable
-                    return await retrier.unary(request, response, metadata)
+                    return await retrier.unary(request, response, metadata, deadline - monotonic())
     except TimeoutError:
         raise retrier.timed_out(name, seconds) from None
 

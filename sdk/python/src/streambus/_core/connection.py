@@ -35,7 +35,10 @@ _OPTIONS: dict[str, int | str] = {
     # Despite its name, this is the time limit of an attempt to connect.
     "grpc.min_reconnect_backoff_ms": 5_000,
     "grpc.dns_min_time_between_resolutions_ms": 1_000,
-    "grpc.enable_retries": 0,
+    # Without a policy, the library repeats only calls that the broker never accepted. It must keep their requests.
+    "grpc.enable_retries": 1,
+    "grpc.per_rpc_retry_buffer_size": 17 << 20,
+    "grpc.service_config_disable_resolution": 1,
     "grpc.use_local_subchannel_pool": 1,
 }
 # `connect` waits this long for the other brokers' addresses. The look-up then goes on in the background.
@@ -63,6 +66,7 @@ class Connection:
         self._tls = tls
         self._channels: dict[Address, Channel] = {}
         self.address = self._addresses[0]
+        self._cluster_id = ""
         self.token = ""
         self.moves = 0
         self.is_closed = False
@@ -84,8 +88,14 @@ class Connection:
 
     @property
     def metadata(self) -> tuple[tuple[str, str], ...]:
-        named = self.options.metadata
+        named = self.metadata_at(self.address)
         return (*named, ("authorization", f"Bearer {self.token}")) if self.token else named
+
+    def metadata_at(self, address: Address) -> tuple[tuple[str, str], ...]:
+        """Return the metadata without the token. A learned address may lead to another cluster, which then refuses."""
+        if address in self._own or not self._cluster_id:
+            return self.options.metadata
+        return (*self.options.metadata, ("streambus-cluster-id", self._cluster_id))
 
     async def open(self) -> None:
         seconds = self.options.connect_timeout
@@ -170,7 +180,7 @@ class Connection:
 
     async def _serves_new_connection(self, address: Address) -> bool:
         async with self._create_channel(address) as channel:
-            return await check_health(channel, self.options.metadata) is None
+            return await check_health(channel, self.metadata_at(address)) is None
 
     async def _discover(self) -> None:
         asked = self.address
@@ -185,6 +195,7 @@ class Connection:
             return
         if not cluster.grpc_addresses:
             return
+        self._cluster_id = cluster.cluster_id
         in_use = {self.address, *self._addresses, *self.calls.values()}
         learned = filter(self._may_use, parse_learned(cluster.grpc_addresses, asked))
         self._addresses = list(dict.fromkeys([*self._own, *learned]))

@@ -45,6 +45,7 @@ final class Connection {
   private final Channels channels;
   private final Brokers brokers;
   private volatile boolean discovers;
+  private volatile String clusterId = "";
   private final Set<CompletableFuture<?>> unanswered = ConcurrentHashMap.newKeySet();
   private volatile boolean closing;
   private volatile boolean closed;
@@ -59,9 +60,14 @@ final class Connection {
     this.tokens = tokens;
     this.tracing = tracing;
     this.timeouts = timeouts;
-    brokers =
-        new Brokers(addresses, address -> channels.create(address, workers), channels::mayGetToken);
+    brokers = new Brokers(addresses, this::newChannel, channels::mayGetToken);
     silence = new SilenceWatch(this, brokers);
+  }
+
+  /** A learned address may lead to another cluster, which refuses calls that name ours. */
+  private ManagedChannel newChannel(Address address) {
+    boolean learned = !brokers.given().contains(address);
+    return channels.create(address, workers, () -> learned ? clusterId : "");
   }
 
   /** Finds the first broker that is serving. */
@@ -118,6 +124,7 @@ final class Connection {
             Map.of(),
             (cluster, error) -> {
               if (error == null && cluster.getGrpcAddressesCount() > 0) {
+                clusterId = cluster.getClusterId();
                 brokers.learn(route.address(), cluster.getGrpcAddressesList());
               }
             });

@@ -9,6 +9,8 @@ import java.util.concurrent.atomic.AtomicInteger;
 
 /** Decides whether and when an operation gets another attempt. */
 final class Retry {
+  private static final int MAX_TURNED_AWAY = 3;
+
   private final Connection connection;
   private final AtomicInteger failures = new AtomicInteger();
   private final AtomicBoolean warned = new AtomicBoolean();
@@ -23,7 +25,9 @@ final class Retry {
       return false;
     }
     if (error.code() == Status.Code.UNAVAILABLE) {
-      connection.moveOn(failed);
+      if (!needsOnlyNewConnection(error)) {
+        connection.moveOn(failed);
+      }
       return true;
     }
     try {
@@ -37,12 +41,18 @@ final class Retry {
   /** Logs the first retry of an outage, unless another operation has. Hold no lock. */
   void warn(String who, Connection.Route failed, StreamBusException error) {
     if (error.code() == Status.Code.UNAVAILABLE
+        && !needsOnlyNewConnection(error)
         && !warned.getAndSet(true)
         && !connection.outage.getAndSet(true)) {
       Connection.LOG.log(
           WARNING,
           who + " failed at " + failed.address() + ", and is retrying: " + error.getMessage());
     }
+  }
+
+  /** The channel reconnects by itself. If that doesn't help, this is an outage like any other. */
+  private boolean needsOnlyNewConnection(StreamBusException error) {
+    return error.isTurnedAway() && failures.get() <= MAX_TURNED_AWAY;
   }
 
   long nextDelayMs() {

@@ -20,6 +20,7 @@ public final class StreamBusException extends RuntimeException {
   private final String remedy;
   private final boolean safeToRepeat;
   private boolean notStored;
+  private boolean turnedAway;
 
   StreamBusException(
       Status.Code code, String name, String what, String remedy, @Nullable Throwable cause) {
@@ -71,7 +72,12 @@ public final class StreamBusException extends RuntimeException {
   }
 
   boolean safeToRepeat() {
-    return safeToRepeat;
+    return safeToRepeat || turnedAway;
+  }
+
+  /** Returns whether the connection was closing, so that the call never began. */
+  boolean isTurnedAway() {
+    return turnedAway;
   }
 
   boolean isOutage() {
@@ -97,6 +103,13 @@ public final class StreamBusException extends RuntimeException {
           percentDecode(Objects.toString(trailers.get(Call.key("streambus-remedy")), ""));
       boolean safe = "safe".equals(trailers.get(Call.key("streambus-retry")));
       return new StreamBusException(status.getCode(), name, what, remedy, null, safe);
+    }
+    // The library reports this only for streams above a GOAWAY's last, and has no code for it. It
+    // repeats such a call by itself only if the GOAWAY names no error.
+    if (what.startsWith("Abrupt GOAWAY closed sent stream")) {
+      StreamBusException error = unavailable(brief(what), null);
+      error.turnedAway = true;
+      return error;
     }
     Throwable cause = status.getCause();
     boolean tls = false;

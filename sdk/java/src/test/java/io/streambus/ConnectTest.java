@@ -30,7 +30,7 @@ class ConnectTest {
   private static Brokers brokers(String given) {
     return new Brokers(
         Address.parseAll(given),
-        address -> PLAIN.create(address, Runnable::run),
+        address -> PLAIN.create(address, Runnable::run, () -> ""),
         PLAIN::mayGetToken);
   }
 

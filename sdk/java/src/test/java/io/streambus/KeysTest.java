@@ -2,8 +2,11 @@ package io.streambus;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
+import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
+import java.util.concurrent.Callable;
+import java.util.concurrent.Executors;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
@@ -35,6 +38,28 @@ class KeysTest extends BrokerFixture {
     client.send(topic, NewRecord.of("other", "x")).join();
     assertEquals(
         numbers(2500).stream().sorted().toList(), keys.list("k").map(StoredRecord::text).toList());
+  }
+
+  @Test
+  void cancelledReadsBreakNoWrite() throws Exception {
+    String other = topic(1, "a");
+    Callable<Void> work =
+        () -> {
+          for (int i = 0; i < 100; i++) {
+            first(other, 1);
+            keys.put(NewRecord.of("a", "1")).join();
+          }
+          return null;
+        };
+    var threads = Executors.newCachedThreadPool();
+    try {
+      for (var outcome : threads.invokeAll(Collections.nCopies(32, work))) {
+        outcome.get();
+      }
+    } finally {
+      threads.shutdown();
+    }
+    assertEquals(3199, keys.get("a").join().orElseThrow().offset());
   }
 
   @Test
