@@ -31,6 +31,8 @@ export const oidcLimits = {
   /** Between two fetches that expired tokens cause. */
   probeIntervalMs: 1000,
   outageIntervalMs: 5000,
+  /** How long keys that can't be fetched again stay in use, on top of `outageGraceMs`. */
+  keyLifeMs: 86_400_000,
   /** The time that clients have after an outage to get a new token. */
   recoveryMs: 60_000,
 } as const

@@ -1,5 +1,5 @@
 /**
- * Fetches one issuer's keys, keeps them while it is down, and knows whether clients could get a new token from it.
+ * Fetches one issuer's keys, keeps them for a time while it is down, and knows whether clients could get a new token from it.
  * Runs on: front-end threads. Touches: the issuer's two public documents, the log.
  */
 import { oidcLimits } from '#core/base/config/oidc-limits.js'
@@ -9,9 +9,17 @@ import { quoted } from './refusals.js'
 
 const longAgo = Number.NEGATIVE_INFINITY
 
+export interface PublishedKey {
+  readonly id: unknown
+  /** The public key's number, which identifies it even if its id is used again. */
+  readonly value: string
+}
+
 export class IssuerKeys {
-  /** Undefined until the first fetch succeeds. It stays the same object while the keys do. */
+  /** Undefined until a fetch succeeds, and when that is too long ago. It stays the same object while the keys do. */
   current: object | undefined
+  /** The keys of `current`. */
+  published: readonly PublishedKey[] = []
   /** The discovery document. */
   metadata: Claims = {}
   /** Whether the last fetch failed. */
@@ -26,6 +34,7 @@ export class IssuerKeys {
   private keysText = ''
   private fetching: Promise<void> | undefined
   private attemptMs = longAgo
+  private fetchedMs = longAgo
   private unknownKeyMs = longAgo
   private recoveredMs = longAgo
 
@@ -36,9 +45,19 @@ export class IssuerKeys {
   }
 
   /** Call it about once a second. */
-  tick(): void {
+  tick(outageGraceMs: number): void {
+    if (this.isDown && this.host.loop.nowMs() - this.fetchedMs > outageGraceMs + oidcLimits.keyLifeMs) this.expire()
     const intervalMs = this.isDown ? oidcLimits.outageIntervalMs : oidcLimits.refreshIntervalMs
     if (this.host.loop.nowMs() - this.attemptMs >= intervalMs) void this.refresh()
+  }
+
+  /** The issuer may be up, and may have withdrawn a stolen key, while only this broker can't reach it. */
+  private expire(): void {
+    if (this.current === undefined) return
+    this.current = undefined
+    this.published = []
+    this.keysText = ''
+    this.host.log.warn(`the keys of the OIDC issuer ${this.url} are too old to trust. Its users must wait`)
   }
 
   /** Resolves after the fetch in progress, or else after the next. Never rejects. */
@@ -76,6 +95,7 @@ export class IssuerKeys {
       this.recoveredMs = loop.nowMs()
     }
     this.isDown = false
+    this.fetchedMs = this.attemptMs
     this.fetchedTimeMs = timeMs
     if (this.attemptMs - this.recoveredMs >= oidcLimits.recoveryMs) this.healthyTimeMs = timeMs
   }
@@ -87,7 +107,11 @@ export class IssuerKeys {
     if (!this.mayUse(keysUrl)) throw new Error(`its jwks_uri is ${quoted(keysUrl)}; expected an https URL`)
     const document = await this.fetchJson(keysUrl)
     const keysText = JSON.stringify(document)
-    if (keysText !== this.keysText) this.current = this.host.platform.createLocalJWKSet(document)
+    if (keysText !== this.keysText) {
+      // This call throws unless the document has a list of objects.
+      this.current = this.host.platform.createLocalJWKSet(document)
+      this.published = (document['keys'] as Claims[]).map(({ kid, n, x }) => ({ id: kid, value: String(n ?? x) }))
+    }
     this.keysText = keysText
     this.metadata = metadata
   }

@@ -34,7 +34,7 @@ export class LazyOidc implements IdentityProvider {
   /** Call it about once a second, and when the configuration has changed. */
   tick(): void {
     const text = this.options.config.oidcIssuers
-    if (text === this.text) return this.loaded?.tick()
+    if (text === this.text) return this.loaded?.tick() === true ? this.options.onChange() : undefined
     this.text = text
     if (this.loaded === undefined) return void (this.loading ??= this.load())
     this.loaded.configure(text)

@@ -3,7 +3,7 @@
  * Runs on: front-end threads. Touches: the issuers' keys, the log.
  *
  * An expired token never opens anything. What it opened earlier ends once its issuer has been seen up after the expiry,
- * and at the latest after `outageGraceMs`.
+ * and at the latest after `outageGraceMs`. It also ends when the issuer withdraws the key that signed it.
  */
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import { oidcLimits } from '#core/base/config/oidc-limits.js'
@@ -15,7 +15,7 @@ import { Principal } from '../auth/principal.js'
 import { networkOf } from '../auth/addresses.js'
 import { CheckQueue } from './check-queue.js'
 import { groupsOf, nameOf, rightsOf, rolesOf, whyNoGroups } from './identity-claims.js'
-import { IssuerKeys } from './issuer-keys.js'
+import { IssuerKeys, type PublishedKey } from './issuer-keys.js'
 import { type IssuerSettings, issuerSettingsOf } from './issuer-settings.js'
 import type { Claims, OidcHost } from './oidc-platform.js'
 import { expired, expiredInOutage, postponed, quoted, refused } from './refusals.js'
@@ -38,6 +38,12 @@ interface Accepted {
   readonly keySet: object | undefined
 }
 
+interface Identity {
+  readonly name: string
+  readonly memberOf: readonly string[]
+  readonly expiresAtMs: number
+}
+
 const credentialPrefix = 'oidc '
 const logLinesPerSecond = 20
 
@@ -50,6 +56,8 @@ export class OidcProvider implements IdentityProvider {
   private readonly accepted = new VerdictCache<Accepted>()
   private readonly refusals = new VerdictCache<{ readonly error: StreamBusError; readonly untilMs: number }>()
   private readonly repeats = new RepeatCounter(fixedLimits.rememberedAddresses, fixedLimits.forgetRepeatsAfterMs)
+  /** The issuers' keys at the last tick. */
+  private keySets: readonly (object | undefined)[] = []
   private markCount = 0
   private logLineCount = 0
 
@@ -70,12 +78,15 @@ export class OidcProvider implements IdentityProvider {
     this.tick()
   }
 
-  /** Call it about once a second. */
-  tick(): void {
+  /** Call it about once a second. Returns true if keys have changed: the caller then reviews the open connections. */
+  tick(): boolean {
     this.logLineCount = 0
-    for (const { keys } of this.issuers) keys.tick()
+    for (const { keys, settings } of this.issuers) keys.tick(settings.outageGraceMs)
     const nowMs = this.host.loop.nowMs()
     for (const [token, { untilMs }] of this.refusals) if (untilMs <= nowMs) this.refusals.delete(token)
+    const before = this.keySets
+    this.keySets = this.issuers.map(({ keys }) => keys.current)
+    return this.keySets.some((keySet, index) => keySet !== before[index])
   }
 
   /** A ticket is a JSON Web Token too, and may name an issuer. But it has EdDSA, the claim `may`, and no audience. */
@@ -110,10 +121,10 @@ export class OidcProvider implements IdentityProvider {
 
   again(principal: Principal): Principal | undefined {
     const issuer = this.issuerOf(principal)
-    if (issuer === undefined || this.hasExpired(principal) || this.groupRefusal(issuer, principal)) return undefined
+    if (issuer === undefined || this.hasExpired(principal) || this.refusalOf(issuer, principal)) return undefined
     const { name, memberOf = [], roles, expiresAtMs } = principal
     const isSame = rolesOf(memberOf, issuer.settings).join() === roles.join()
-    return isSame ? principal : principalOf(issuer, name, memberOf, expiresAtMs!)
+    return isSame ? principal : principalOf(issuer, { name, memberOf, expiresAtMs: expiresAtMs! }, principal.credential)
   }
 
   hasExpired(principal: Principal): boolean {
@@ -126,7 +137,7 @@ export class OidcProvider implements IdentityProvider {
 
   whyEnded(principal: Principal): StreamBusError {
     const issuer = this.issuerOf(principal)
-    if (issuer !== undefined) return this.groupRefusal(issuer, principal) ?? expired(principal.expiresAtMs!)
+    if (issuer !== undefined) return this.refusalOf(issuer, principal) ?? expired(principal.expiresAtMs!)
     return refused('its issuer was changed or removed in oidcIssuers', 'Sign in again.')
   }
 
@@ -164,16 +175,22 @@ export class OidcProvider implements IdentityProvider {
     if (issuer === undefined) throw refused(`its issuer is ${quoted(claims['iss'])}; expected one of oidcIssuers`)
     const { settings, keys } = issuer
     let keySet: object | undefined
+    let signer = ''
     const inTurn = (check: () => Promise<unknown>): Promise<unknown> =>
       this.queue.run(network, () => {
         keySet = keys.current
+        signer = signerOf(token, keys.published)
         return check()
       })
     const expiresAtMs = await verifyToken(token, { settings, keys, host: this.host, inTurn })
     const name = nameOf(claims, settings)
     if (expiresAtMs <= this.host.loop.timeMs()) throw refusalOfUser(name, await this.expiryError(issuer, expiresAtMs))
-    const principal = principalOf(issuer, name, groupsOf(claims, settings), expiresAtMs)
-    const refusal = this.groupRefusal(issuer, principal)
+    const principal = principalOf(
+      issuer,
+      { name, memberOf: groupsOf(claims, settings), expiresAtMs },
+      issuer.mark + signer,
+    )
+    const refusal = this.refusalOf(issuer, principal)
     if (refusal !== undefined) throw refusal
     this.logMissingGroups(issuer, name, claims)
     return { principal, issuer, keySet }
@@ -188,6 +205,14 @@ export class OidcProvider implements IdentityProvider {
       const remedy = `If it should have some, correct the groupsClaim of ${issuer.settings.issuer} in oidcIssuers`
       this.host.log.warn(`the token of ${name} has no groups: ${why}. ${remedy}`)
     }
+  }
+
+  private refusalOf(issuer: Issuer, principal: Principal): StreamBusError | undefined {
+    const { keys, mark, settings } = issuer
+    if (keys.current === undefined) return postponed(`the broker can't fetch the keys of ${settings.issuer}`)
+    const signers = principal.credential.slice(mark.length).split(' ')
+    if (keys.published.some(({ value }) => signers.includes(value))) return this.groupRefusal(issuer, principal)
+    return refused('its issuer has withdrawn the key that signed it', 'Get a new token.')
   }
 
   /** An issuer without a prefix could name another issuer's group, and get its ACLs. */
@@ -233,9 +258,16 @@ export class OidcProvider implements IdentityProvider {
   }
 }
 
-function principalOf(issuer: Issuer, name: string, memberOf: readonly string[], expiresAtMs: number): Principal {
-  const { roles, topics } = rightsOf(memberOf, issuer.settings)
-  return new Principal({ name, roles, topics, memberOf, expiresAtMs }, issuer.mark + name)
+/** Returns the keys that may have signed the token. It need not name one, if its algorithm fits only one. */
+function signerOf({ header }: DecodedToken, keys: readonly PublishedKey[]): string {
+  const id = header['kid']
+  return keys.flatMap((key) => (typeof id !== 'string' || key.id === id ? key.value : [])).join(' ')
+}
+
+/** The credential is the issuer's mark, followed by the keys that may have signed the token. */
+function principalOf(issuer: Issuer, identity: Identity, credential: string): Principal {
+  const { roles, topics } = rightsOf(identity.memberOf, issuer.settings)
+  return new Principal({ ...identity, roles, topics }, credential)
 }
 
 function identityRulesOf(settings: IssuerSettings): string {

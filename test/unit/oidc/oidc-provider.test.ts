@@ -144,6 +144,39 @@ describe('tokens of an OpenID provider', () => {
     expect((await refusalOf(token)).message).to.include('has no key')
   })
 
+  it('ends the connections that a withdrawn key has opened, and no others', async () => {
+    const { kid } = await provider.issuer.keys.generate('ES256')
+    const [old] = provider.issuer.keys.toJSON()
+    await refresh()
+    const [kept, ended] = [await signIn(provider.sign('a', {}, old!.kid)), await signIn(provider.sign('a', {}, kid))]
+    oidc.tick()
+    documents['jwks'] = JSON.stringify({ keys: [old] })
+    await refresh()
+    expect([oidc.tick(), oidc.tick()]).to.deep.equal([true, false])
+    expect([oidc.again(kept), oidc.again(ended)]).to.deep.equal([kept, undefined])
+    expect(oidc.whyEnded(ended).message).to.include('withdrawn')
+  })
+
+  it("trusts keys that it can't fetch for two days, and again once it can", async () => {
+    const token = await provider.sign('shop', { exp: inSeconds(100 * 3600) })
+    const principal = await signIn(token)
+    provider.isDown = true
+    for (const [hours, isOpen] of [
+      [47, true],
+      [2, false],
+    ] as const) {
+      await isOpenAfter(principal, hours * hourMs)
+      oidc.tick()
+      expect(oidc.again(principal) !== undefined).to.equal(isOpen)
+    }
+    for (const error of [oidc.whyEnded(principal), await refusalOf(token)])
+      expect(error).to.include({ retriable: true })
+    provider.isDown = false
+    await isOpenAfter(principal, oidcLimits.refusalLifeMs)
+    oidc.tick()
+    await signIn(token)
+  })
+
   it('keeps the old keys when a document is wrong or too large', async () => {
     const discovery = (fields: object) => ({ 'openid-configuration': JSON.stringify(fields) })
     const cases = {
