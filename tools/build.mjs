@@ -150,18 +150,6 @@ const withoutTypedTopics = {
 }
 
 /**
- * The console shows JSON as text, and reads no value with the client's exact JSON.
- * @type {import('esbuild').Plugin}
- */
-const withoutExactJson = {
-  name: 'without-exact-json',
-  setup(setup) {
-    const contents = 'export const defaultFormat = () => JSON'
-    setup.onLoad({ filter: /client\/json\/json-format\.ts$/ }, () => ({ contents }))
-  },
-}
-
-/**
  * The console sends one record at a time. So it sends no lists, reuses no memory, and has no batch that could grow.
  * @type {import('esbuild').Plugin}
  */
@@ -212,6 +200,7 @@ const laterParts = {
   'transform-letters': { file: 'letters', source: 'src/client/transactions/transform-letters.ts' },
   'sign-ticket': { file: 'tickets', source: 'src/client/sign-ticket.ts' },
   'cluster/cluster': { file: 'cluster', source: 'src/client/cluster/cluster.ts' },
+  'browser-gzip': { file: 'gunzip', source: 'src/client/platform/browser-gzip.ts' },
   'browser-gzip-writer': { file: 'gzip', source: 'src/client/platform/browser-gzip-writer.ts' },
 }
 
@@ -230,7 +219,7 @@ const loadedLater = loadingLater(laterParts)
 const queuesLater = loadingLater({ 'queues/queues': laterParts['queues/queues'] })
 
 /**
- * Errors with their table are the largest module that both would have; the client exports them.
+ * Errors with their table, and the streams' JSON, are the largest modules that both would have; the client exports them.
  * @param {string} client how a part imports the client
  * @returns {import('esbuild').Plugin}
  */
@@ -239,9 +228,12 @@ const errorsOf = (client) => ({
   setup(setup) {
     setup.onResolve({ filter: /.*/, namespace: 'client' }, () => ({ path: client, external: true }))
     setup.onResolve({ filter: /\/streambus-error\.js$/ }, () => ({ path: 'errors', namespace: 'client' }))
+    setup.onResolve({ filter: /^\.\.\/codecs\.js$/ }, ({ importer }) =>
+      /streams.content\.ts$/.test(importer) ? { path: 'errors', namespace: 'client' } : undefined,
+    )
     // Imported once, and not by each module that needs it.
     setup.onLoad({ filter: /.*/, namespace: 'client' }, () => ({
-      contents: `export { StreamBusError } from '${client}'`,
+      contents: `export { StreamBusError, json } from '${client}'`,
     }))
   },
 })
@@ -349,7 +341,6 @@ const consolePage = {
     inlinedTables,
     eagerParts,
     withoutTypedTopics,
-    withoutExactJson,
     withoutBulkSending,
     markPrivateNames,
   ],

@@ -3,7 +3,8 @@
  * Runs on: main thread of clients, browsers. Touches: nothing.
  */
 import { checkOptions } from './check-options.js'
-import { defaultFormat, type JsonFormat } from './json/json-format.js'
+import { parseJson } from './json/parse-json.js'
+import { stringifyJson } from './json/stringify-json.js'
 import { readInt64, writeInt64 } from '#core/base/bytes/int64.js'
 import { hasLoneSurrogate } from '#core/base/bytes/utf8.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
@@ -45,24 +46,18 @@ function present(bytes: Uint8Array | null): Uint8Array {
 }
 
 /**
- * A codec for JSON. Without `validate`, values are not checked. In Node.js, it is the same as `exactJson`.
+ * A codec for JSON that keeps every digit. An integer that a `number` would round is a `bigint`, and such a decimal an
+ * `ExactNumber`. What JSON lacks is refused, such as a `Set`, bytes or NaN. Without `validate`, nothing else is checked.
  * @example
  * const flight = json({ validate: (value) => FlightSchema.parse(value) })
  */
 export function json<T = unknown>(options: JsonOptions<T> = {}): Codec<T> {
   checkOptions('json()', options, { validate: 1 })
-  return jsonWith(defaultFormat(), options)
-}
-
-export function jsonWith<T>(format: JsonFormat, { validate }: JsonOptions<T>): Codec<T> {
+  const { validate } = options
   return {
-    encode: (value) => {
-      const text = format.stringify(validate === undefined ? value : validate(value))
-      if (text === undefined) throw new Error(`JSON has no ${typeof value}`)
-      return text
-    },
+    encode: (value) => stringifyJson(validate === undefined ? value : validate(value)),
     decode: (bytes) => {
-      const value = format.parse(textOf(present(bytes)))
+      const value = parseJson(textOf(present(bytes)))
       return validate === undefined ? (value as T) : validate(value)
     },
   }

@@ -11,7 +11,7 @@ import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { readHeaders, type RecordHeader, type RecordReader } from '#core/storage/log/record-batch.js'
 import { VarintCursor } from '#core/storage/log/varint.js'
 import { findHeader } from './find-header.js'
-import { defaultFormat } from './json/json-format.js'
+import { parseJson } from './json/parse-json.js'
 import type { Platform } from './platform/platform.js'
 
 /** Where a record came from; all records of a batch share it. */
@@ -123,13 +123,13 @@ export class ConsumedRecord {
 
   /**
    * Parses the value as JSON, without checking that it is a `T`. Throws INVALID_RECORD if it is not JSON.
-   * In Node.js, numbers keep their digits as with the codec `json()`.
+   * Numbers keep their digits as with the codec `json()`.
    * @example
    * const order = record.json<Order>()
    */
   json<T = unknown>(): T {
     try {
-      return defaultFormat().parse(this.text() ?? 'null') as T
+      return parseJson(this.text() ?? 'null') as T
     } catch (cause) {
       const message = `record ${this.offset} of ${this.topic}-${this.partition}: its value is not JSON`
       const remedy = 'Read it with text() or value, and see who produced it.'

@@ -13,7 +13,13 @@
  * Either the program names the topics, or a driver, such as a consumer group, adds and releases partitions.
  */
 import type { ByteWriter } from '#core/base/bytes/byte-writer.js'
-import { earliestOffset, latestOffset, outOfRangeError, Subscription } from '#core/client/subscription.js'
+import {
+  type DeliveredBatch,
+  earliestOffset,
+  latestOffset,
+  outOfRangeError,
+  Subscription,
+} from '#core/client/subscription.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import {
   Api,
@@ -177,6 +183,8 @@ export class ConsumerFeed {
   private beforeStart: (() => void)[] = []
   private readonly askedAgain = new Set<string>()
   private isHeld = false
+  /** No batch is handed out while a page loads the decompressor for one of them. */
+  private unpackerLoading: Promise<unknown> | undefined
 
   /** `onEnd` is called once. `drive` sets the driver and resolves when it has added the first partitions. */
   constructor(
@@ -427,6 +435,7 @@ export class ConsumerFeed {
       for (const delivered of subscription.delivered(push)) {
         if (part.endOffset >= 0 && delivered.firstOffset >= part.endOffset) break
         part.queue.push(new ConsumedBatch(part.topic, part.partition, push.highWatermark, delivered, this.batchTools))
+        if (delivered.error === undefined) this.prepareToUnpack(delivered)
       }
     } catch (error) {
       return this.fail(error)
@@ -436,6 +445,16 @@ export class ConsumerFeed {
     this.finishAtEnd(part)
     this.enqueuePartition(part)
     this.wake()
+  }
+
+  private prepareToUnpack({ bytes, position }: DeliveredBatch): void {
+    this.unpackerLoading ??= this.batchTools.platform.loadUnpacker?.(bytes, position)?.then(
+      () => {
+        this.unpackerLoading = undefined
+        this.wake()
+      },
+      (error: unknown) => this.fail(error),
+    )
   }
 
   /**
@@ -557,7 +576,7 @@ export class ConsumerFeed {
 
   /** Returns undefined if no batch is available now. */
   tryTake(): Taken | undefined {
-    if (!this.isSure()) return undefined
+    if (!this.isSure() || this.unpackerLoading !== undefined) return undefined
     for (let part = this.turn.shift(); part !== undefined; part = this.turn.shift()) {
       part.isInTurn = false
       if (part.isPaused || part.isTaken) continue

@@ -135,6 +135,41 @@ describe('the client in Chromium', () => {
     expect(await textsIn('both')).to.deep.equal(read)
   })
 
+  it('loads its gunzip only for a compressed batch, and says so if it is missing', async () => {
+    await node.admin().createTopic({ name: 'packed' })
+    await page.route('**/gunzip.js', (route) => route.abort())
+    const read = () =>
+      page.evaluate(async (address) => {
+        const client = await streambus.connect({ server: address })
+        const reading = Array.fromAsync(client.consumer({ topic: 'packed', untilEnd: true }).records())
+        return reading.then(({ length }) => length, String).finally(() => client.close())
+      }, server)
+    await node.producer().send({ topic: 'packed', value: 'plain' })
+    expect(await read()).to.equal(1)
+    await node.producer({ compression: 'gzip' }).send({ topic: 'packed', value: 'a'.repeat(10_000) })
+    expect(await read()).to.contain("a part of the client can't be loaded")
+  })
+
+  it('keeps every digit of JSON in records, keys, live maps and streams', async () => {
+    const text = '{"id":1234567890123450777,"total":12345678901234567.89}'
+    await node.admin().createTopic({ name: 'ids', configs: { 'key.index': 'latest' } })
+    await node.producer().send({ topic: 'ids', key: 'a', value: text })
+    const seen = await page.evaluate(async (address) => {
+      const client = await streambus.connect({ server: address })
+      const [topic, stream] = [client.topic<any>('ids'), client.stream<any>('ids')]
+      const { value: record } = await client.consumer({ topic: 'ids' }).records().next()
+      await topic.put('b', record.json())
+      await stream.create()
+      await stream.append(record.json())
+      const values = [record.json(), await topic.get('b'), (await topic.liveMap()).get('b')]
+      for await (const value of stream.read()) if (values.push(value)) break
+      await client.close()
+      return values.map(({ id, total }) => `{"id":${id},"total":${total}}`)
+    }, server)
+    expect(seen).to.eql(Array(4).fill(text))
+    expect(await textsIn('ids')).to.eql([text, text])
+  })
+
   it('shares the partitions of a topic with Node.js, and sends heartbeats from a worker', async () => {
     await node.admin().createTopic({ name: 'shared', partitions: 2 })
     const own = node.consumer({ topic: 'shared', group: 'both' })

@@ -51,6 +51,7 @@ export async function checkBrowserBundle(project, server) {
     'admin',
     'browser',
     'cluster',
+    'gunzip',
     'gzip',
     'keys',
     'letters',

@@ -10,13 +10,8 @@ import { ExactNumber } from './exact-number.js'
 const maxPlainDepth = 100
 
 /** Like JSON.stringify, it calls `toJSON`, leaves out undefined properties, and writes undefined items as null. */
-export function jsonTextOf(value: unknown): string | undefined {
-  return isPlain(value, 0) ? JSON.stringify(value) : stringifyChecked(value)
-}
-
-/** Throws where `jsonTextOf` returns undefined. */
 export function stringifyJson(value: unknown): string {
-  const text = jsonTextOf(value)
+  const text = isPlain(value, 0) ? (JSON.stringify(value) as string | undefined) : stringifyChecked(value)
   if (text === undefined) throw new Error(`JSON has no ${typeof value}`)
   return text
 }

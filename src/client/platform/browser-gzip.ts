@@ -1,5 +1,6 @@
 /**
  * Decompresses gzip with fflate and a limit on the output size, because browsers have no synchronous gunzip.
+ * A page loads it when it receives its first compressed batch.
  * Runs on: browsers, main thread and workers. Touches: the bytes it is given.
  */
 import { Gunzip } from 'fflate'

@@ -2,8 +2,9 @@
  * The client's platform in browsers: their WebSocket, and gzip by fflate.
  * Runs on: browsers, main thread and workers. Touches: nothing by itself.
  */
+import { RecordBatchView } from '#core/storage/log/record-batch.js'
 import { releaseVersion } from '#core/version.js'
-import { gunzip } from './browser-gzip.js'
+import { loadPart } from '../load-part.js'
 import { BrowserSocket } from './browser-socket.js'
 import type { Packer, Platform } from './platform.js'
 
@@ -17,10 +18,12 @@ export const browserPlatform: Platform = {
   viewOf: (bytes, start, end) => bytes.subarray(start, end),
   textOf: (bytes, start, end) => decoder.decode(bytes.subarray(start, end)),
   packer: (name) => (name === 'gzip' ? gzipPacker : undefined),
+  loadUnpacker,
   packerRemedy: (name) => `Browsers pack and unpack gzip: produce with gzip what they read, not with ${name}.`,
 }
 
 let gzip: Packer['pack'] | undefined
+let gunzip: Packer['unpack'] | undefined
 
 const gzipPacker: Packer = {
   prepareToPack: () => {
@@ -28,7 +31,12 @@ const gzipPacker: Packer = {
     import('./browser-gzip-writer.js').then((writer) => (gzip = writer.gzip), console.warn)
   },
   pack: (bytes) => gzip?.(bytes),
-  unpack: gunzip,
+  unpack: (bytes, maxBytes) => gunzip!(bytes, maxBytes),
+}
+
+function loadUnpacker(bytes: Uint8Array, position: number): Promise<unknown> | undefined {
+  if (gunzip !== undefined || new RecordBatchView(bytes, position).codec === 0) return undefined
+  return loadPart(import('./browser-gzip.js')).then((reader) => (gunzip = reader.gunzip))
 }
 
 const decoder = new TextDecoder('utf-8', { ignoreBOM: true })

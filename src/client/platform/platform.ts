@@ -39,6 +39,8 @@ export interface Platform {
   readonly codecs?: readonly PackerName[]
   /** Returns undefined if the codec is unavailable here. gzip is always available. */
   packer(name: PackerName): Packer | undefined
+  /** Returns a promise if the batch at `position` needs a decompressor that has to be loaded first. */
+  loadUnpacker?(bytes: Uint8Array, position: number): Promise<unknown> | undefined
   /** Returns advice for a codec that is unavailable. */
   packerRemedy(name: PackerName): string
   /**

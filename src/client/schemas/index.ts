@@ -4,8 +4,7 @@
  */
 import { checkOptions } from '../check-options.js'
 import type { Client } from '../client.js'
-import { type Codec, type JsonOptions, jsonWith } from '../codecs.js'
-import { exactFormat } from '../json/json-format.js'
+import type { Codec } from '../codecs.js'
 import { avroCodec } from './avro-codec.js'
 import { jsonCodec } from './json-codec.js'
 import { protobufCodec } from './protobuf-codec.js'
@@ -15,15 +14,6 @@ import { usage } from './subjects.js'
 
 export { ExactNumber } from '../json/exact-number.js'
 export type * from './schema-types.js'
-
-/**
- * A codec for JSON without a schema, which keeps every digit in a web page too. An integer that a `number` would round
- * is a `bigint`, and such a decimal an `ExactNumber`. What JSON lacks is refused, such as a `Set`, bytes or NaN.
- */
-export function exactJson<T = unknown>(options: JsonOptions<T> = {}): Codec<T> {
-  checkOptions('exactJson()', options, { validate: 1 })
-  return jsonWith(exactFormat, options)
-}
 
 /** Makes codecs in Confluent's wire format. Each call resolves when the codec's schema is registered. */
 export interface SchemaRegistry {

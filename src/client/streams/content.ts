@@ -4,7 +4,7 @@
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { joinBytes } from '#core/wire/protocol/tunnel-frame.js'
-import { defaultFormat } from '../json/json-format.js'
+import { json } from '../codecs.js'
 import type { StreamChunk, StreamInfo } from '../stream-types.js'
 
 /** A chunk before it is decoded. */
@@ -21,8 +21,8 @@ export const isJson = (contentType: string): boolean => /^application\/json\s*(;
 /** A JSON message gets a comma in front, for `joinItems`. */
 export function encodeItem(item: unknown, contentType: string): Uint8Array {
   if (isJson(contentType)) {
-    const text = item instanceof Uint8Array ? undefined : defaultFormat().stringify(item)
-    if (text !== undefined) return encoder.encode(`,${text}`)
+    const isValue = !(item instanceof Uint8Array) && !['undefined', 'function', 'symbol'].includes(typeof item)
+    if (isValue) return encoder.encode(`,${json().encode(item) as string}`)
   } else if (typeof item === 'string') return encoder.encode(item)
   else if (item instanceof Uint8Array) return new Uint8Array(item)
   const what = item instanceof Uint8Array ? 'bytes' : `an item of type ${typeof item}`
@@ -54,7 +54,7 @@ export class ChunkDecoder {
   private itemsOf({ body, contentType, isClosed }: RawChunk): unknown[] {
     if (!/^text\//i.test(contentType)) {
       if (body.length === 0) return []
-      return isJson(contentType) ? (defaultFormat().parse(decoder.decode(body)) as unknown[]) : [body]
+      return isJson(contentType) ? json<unknown[]>().decode(body) : [body]
     }
     const bytes = joinBytes([this.held, body])
     const end = isClosed ? bytes.length : endOfWholeCharacters(bytes)

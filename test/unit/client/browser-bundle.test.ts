@@ -14,6 +14,7 @@ const maxGzipBytes = {
   browser: 48_000,
   processing: 20_000,
   cluster: 6000,
+  gunzip: 4000,
   gzip: 5000,
   admin: 4000,
   keys: 9000,
@@ -51,9 +52,18 @@ function isMember(node: ts.Identifier): boolean {
 describe('the bundle for browsers', () => {
   it('imports only its own later parts, when they are used, and names nothing of Node.js', () => {
     const later = {
-      browser: ['admin', 'cluster', 'gzip', 'keys', 'processing', 'queues', 'streams', 'tickets', 'transactions'].map(
-        (part) => `import("./${part}.js")`,
-      ),
+      browser: [
+        'admin',
+        'cluster',
+        'gunzip',
+        'gzip',
+        'keys',
+        'processing',
+        'queues',
+        'streams',
+        'tickets',
+        'transactions',
+      ].map((part) => `import("./${part}.js")`),
       keys: ['"./browser.js"'],
       queues: ['"./browser.js"'],
       streams: ['"./browser.js"'],
@@ -64,6 +74,7 @@ describe('the bundle for browsers', () => {
       processing: ['"./browser.js"'],
       cluster: ['"./browser.js"'],
       admin: ['"./browser.js"'],
+      gunzip: [],
       gzip: [],
     }
     for (const [file, imports] of Object.entries(later)) {

@@ -12,7 +12,7 @@ import { AvroWriter } from '#core/wire/schemas/avro-writer.js'
 import { testFlow } from '#src/client/flow/index.js'
 import { textOfValue, valueOfText } from '#src/client/flow/state/stored-value.js'
 import { bytes, float64, int32, int64, json, string } from '#src/client/index.js'
-import { exactJson, ExactNumber } from '#src/client/schemas/index.js'
+import { ExactNumber } from '#src/client/schemas/index.js'
 import { type Random, seedOfRun, withSeed } from '../../../bench/support/random.js'
 import { CopyingFlow } from '../../support/copying-flow.js'
 import { AvroSamples, jsonNumber, jsonText, meaningOf, plainData } from '../../support/generated-values.js'
@@ -54,7 +54,7 @@ describe('values', () => {
       '12345678901234567.89',
       12345678901234568,
     ])
-    expect(exactJson().encode([total, 2n ** 64n])).to.equal('[12345678901234567.89,18446744073709551616]')
+    expect(json().encode([total, 2n ** 64n])).to.equal('[12345678901234567.89,18446744073709551616]')
     expect(() => new ExactNumber('1,"a":2')).to.throw("use text such as '12.50'")
   })
 
