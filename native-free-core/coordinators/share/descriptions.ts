@@ -16,7 +16,7 @@ import type {
   QueuePartition,
   QueueSummary,
 } from '#core/wire/protocol/queue-documents.js'
-import type { Grant } from '../common/grant.js'
+import { Grant } from '../common/grant.js'
 import type { JobRun } from './job-run.js'
 import type { JobWindow } from './job-window.js'
 import { isBlockedByLetters } from './locks.js'
@@ -75,7 +75,9 @@ export class Descriptions {
     }
     const isLetterTopicShown = deadLetterTopic !== '' && visible.allowsStrictly(deadLetterTopic)
     if (counts.dying > 0 && group.letters.problem !== '') {
-      problem = `dead letters can't be stored${isLetterTopicShown ? `: ${group.letters.problem}` : ''}`
+      // The cause may name any of the queue's topics.
+      const isCauseShown = isLetterTopicShown && this.shownOf(group, Grant.all).length === shown.length
+      problem = `dead letters can't be stored${isCauseShown ? `: ${group.letters.problem}` : ''}`
     }
     return {
       group: group.id,

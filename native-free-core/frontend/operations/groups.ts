@@ -19,6 +19,7 @@ import { rowOf } from '../auth/authorize.js'
 import type { Caller } from '../requests/caller.js'
 import type { FrontEndServices } from '../front-end-services.js'
 import { integer, type JsonFields, optional, partition, string, topic, u32 } from '../requests/json-rules.js'
+import { withoutReasons } from '../groups/failure-reasons.js'
 import { lagOf } from '../groups/group-lag.js'
 import { consumerGroupPage } from '../groups/group-list.js'
 import { unauthorizedOffsets } from '../admission/offset-checks.js'
@@ -240,11 +241,14 @@ export const fetchOffsets: GroupOperation<codecs.FetchOffsetsRequest> = {
     if (caller.principal.isAdmin) return answer
     const { authorize, cluster } = services.context
     const { offsets } = FetchOffsets.response.read(new ByteReader(answer))
-    const visible = offsets.filter(({ topicId }) => {
-      const name = cluster.image().topicById(topicId)?.name
-      return name !== undefined && authorize(caller.principal, 'describe', 'topic', name)
+    const visible = offsets.flatMap((one) => {
+      const name = cluster.image().topicById(one.topicId)?.name
+      if (name === undefined || !authorize(caller.principal, 'describe', 'topic', name)) return []
+      return authorize(caller.principal, 'read', 'topic', name)
+        ? one
+        : { ...one, metadata: withoutReasons(one.metadata) }
     })
-    return visible.length === offsets.length ? answer : encoded(FetchOffsets.response, { offsets: visible })
+    return encoded(FetchOffsets.response, { offsets: visible })
   },
   json: {
     rules: { group, topic },

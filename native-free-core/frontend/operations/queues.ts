@@ -3,7 +3,6 @@
  * Runs on: main. Touches: the queues through FrontEndServices.
  */
 import { encodeUtf8 } from '#core/base/bytes/utf8.js'
-import { effectiveQueueEntries } from '#core/base/config/queue-config.js'
 import { queueLimits } from '#core/base/config/queue-limits.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { outcomes, type Settlement } from '#core/coordinators/share/messages.js'
@@ -149,7 +148,7 @@ export const configureQueue: Operation<codecs.ConfigureQueueRequest, codecs.Conf
   read: codecs.readConfigureQueueRequest,
   write: codecs.writeConfigureQueueResponse,
   async run({ queues }, caller, { group, settings }) {
-    const entries = effectiveQueueEntries(await queues.admin.configure(caller, group, recordOf(settings)))
+    const entries = await queues.admin.configure(caller, group, recordOf(settings))
     return { settings: Object.entries(entries).map(([name, value]) => ({ name, value })) }
   },
 }

@@ -7,6 +7,8 @@ import { isCount, isText, listOf, objectOf, oneOf, type Shape } from '#core/base
 import { type FlowReport, flowReportIntervalMs, type FlowSummary } from '#core/wire/protocol/pipeline-documents.js'
 import { hourMs } from '../figures/history.js'
 import type { Writer } from '../figures/write-counters.js'
+import { hiddenReason } from '../groups/failure-reasons.js'
+import type { MayUseTopic } from '../figures/visible-queue.js'
 
 export interface KeptReport {
   readonly name: string
@@ -74,6 +76,16 @@ export function byFlow(reports: readonly KeptReport[]): Map<string, KeptReport[]
     if (!known.some(({ report }) => report.instance === kept.report.instance)) flows.set(kept.name, [...known, kept])
   }
   return flows
+}
+
+/** The reason may quote any record or state that the flow reads, and name any topic that it writes. */
+export function withVisibleReason(kept: KeptReport, may: MayUseTopic): KeptReport {
+  const { reason, inputs, inner, outputs, deadLetters } = kept.report
+  if (reason === '') return kept
+  const isShown =
+    [...inputs, ...inner].every((topic) => may('read', topic)) &&
+    [...outputs, deadLetters].every((topic) => topic === '' || may('describe', topic))
+  return isShown ? kept : { ...kept, report: { ...kept.report, reason: hiddenReason } }
 }
 
 export const isGone = ({ report, ageMs }: KeptReport): boolean => report.state !== 'running' || ageMs > silentMs

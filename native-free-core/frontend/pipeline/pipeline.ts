@@ -12,10 +12,20 @@ import { type Principal, theBroker } from '../auth/principal.js'
 import type { BrokerQuery } from '../figures/other-brokers.js'
 import { Searches } from '../figures/searches.js'
 import type { FrontEndServices } from '../front-end-services.js'
+import { hiddenReason } from '../groups/failure-reasons.js'
 import { watcher } from '../groups/group-lag.js'
 import { ConnectorReader } from './connector-reader.js'
 import { configTopicOf, connectorPath, stateTopicOf, workerGroupOf } from './connector-summary.js'
-import { byFlow, FlowReports, flowSummaryOf, isFlowReport, isGone, isString, type KeptReport } from './flow-reports.js'
+import {
+  byFlow,
+  FlowReports,
+  flowSummaryOf,
+  isFlowReport,
+  isGone,
+  isString,
+  type KeptReport,
+  withVisibleReason,
+} from './flow-reports.js'
 import { defaultCentre, neighbourhoodOf, type Reach } from './neighbourhood.js'
 import { isFinal, PipelineGraph, type SeenWriter } from './pipeline-graph.js'
 import { isQueueRow, type QueueRow, queueRowsOf, troubledOf, visiblePartOf } from './seen-queues.js'
@@ -134,6 +144,7 @@ export class Pipeline {
     const reports = parts
       .flatMap((part) => part.reports)
       .filter(({ name }) => authorize(principal, 'describe', 'group', name))
+      .map((kept) => withVisibleReason(kept, may))
     const flowClients = byFlow(reports)
     // Asking for the readings makes the broker sample all groups, which only flows need here.
     const readings = flowClients.size > 0 ? this.services.lags.readings() : undefined
@@ -146,7 +157,7 @@ export class Pipeline {
       writers,
       queues: [...queues.values()]
         .filter(({ group }) => authorize(principal, 'describe', 'group', group))
-        .map((one) => visiblePartOf(one, (topic) => may('describe', topic)))
+        .map((one) => visiblePartOf(one, may))
         .sort((one, other) => (one.group < other.group ? -1 : 1)),
       hasAllQueues: parts.every(({ hasAllQueues }) => hasAllQueues !== false),
       connectors: readable.flatMap((one) => one.connectors),
@@ -201,8 +212,11 @@ export class Pipeline {
     const explained = edges.map(async (edge) => {
       const group = edge.to.startsWith('group:') ? edge.to.slice('group:'.length) : sinks.get(edge.to)
       if (group === undefined || edge.lagMs <= 0 || !readings.has(group)) return edge
-      const reason = await this.stopReason(group, image.topicByName(edge.from.slice('topic:'.length))!.topicId)
-      return reason === undefined ? edge : { ...edge, problem: `has stopped at a record: ${reason}` }
+      const topic = edge.from.slice('topic:'.length)
+      const reason = await this.stopReason(group, image.topicByName(topic)!.topicId)
+      if (reason === undefined) return edge
+      const mayRead = context.authorize(principal, 'read', 'topic', topic)
+      return { ...edge, problem: `has stopped at a record: ${mayRead ? reason : hiddenReason}` }
     })
     return {
       centre,

@@ -8,6 +8,7 @@ import { roundedSpanText } from '#core/base/text/quantities.js'
 import type { TroubledQueue } from '#core/wire/protocol/pipeline-documents.js'
 import type { QueueSample } from '../figures/queue-sampler.js'
 import { troubleOf } from '../figures/queue-trouble.js'
+import { type MayUseTopic, withVisibleProblem } from '../figures/visible-queue.js'
 import { isString } from './flow-reports.js'
 
 export type QueueRow = Pick<
@@ -41,15 +42,9 @@ export function queueRowsOf(samples: readonly QueueSample[], topic: string | nul
     })
 }
 
-/** A problem may name any of the queue's topics, so its words need the right to see them all. */
-export function visiblePartOf(queue: QueueRow, mayDescribe: (topic: string) => boolean): QueueRow {
-  const { topics, deadLetterTopic, oldest, problem } = queue
-  if (topics.every(mayDescribe) && (deadLetterTopic === '' || mayDescribe(deadLetterTopic))) return queue
-  return {
-    ...queue,
-    oldest: oldest !== null && mayDescribe(oldest.topic) ? oldest : null,
-    problem: problem && "it can't read a topic or store its dead letters",
-  }
+export function visiblePartOf(queue: QueueRow, may: MayUseTopic): QueueRow {
+  const { oldest } = queue
+  return { ...withVisibleProblem(queue, may), oldest: oldest !== null && may('describe', oldest.topic) ? oldest : null }
 }
 
 export function troubledOf(queue: QueueRow): TroubledQueue[] {

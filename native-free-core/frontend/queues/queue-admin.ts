@@ -32,6 +32,12 @@ import { AsyncGate } from '../shards/async-gate.js'
 import type { BatchCache } from './batch-cache.js'
 import { checkQueueName, type CoordinatorLink, unknownQueue } from './coordinator-link.js'
 import type { QueueCaller } from './queues.js'
+import {
+  letterTopicSetting as letterTopic,
+  type MayUseTopic,
+  visibleSettings,
+  withVisibleProblem,
+} from '../figures/visible-queue.js'
 
 export interface Opening {
   readonly group: string
@@ -49,7 +55,6 @@ export interface FailedJob {
   readonly timestampMs: number
 }
 
-const letterTopic = 'errors.deadletterqueue.topic.name'
 /** A letter is unfinished work, so it doesn't expire. It is larger than its record, and is never compressed. */
 const letterTopicConfigs = { 'retention.ms': '-1', 'max.message.bytes': String(16 << 20) }
 const [takeRow, fetchRow, produceRow] = [rowOf('TakeJobs'), rowOf('Fetch'), rowOf('Produce')]
@@ -123,7 +128,16 @@ export class QueueAdmin {
     // It comes last, so that a refused queue leaves no topic behind. Letters wait for it.
     const chosen = opened.entries[letterTopic] ?? ''
     if (this.denialOfLetters(caller, chosen) === undefined) await this.ensureLetterTopic(caller, chosen)
-    return { settings: effectiveQueueEntries(opened.entries), refused: opened.refused, maxDelayMs }
+    return { settings: this.inForce(caller, opened.entries), refused: opened.refused, maxDelayMs }
+  }
+
+  /** Returns all settings that the caller may see, with the defaults for those that `entries` lacks. */
+  inForce(caller: QueueCaller, entries: QueueEntries): QueueEntries {
+    return visibleSettings(effectiveQueueEntries(entries), this.rightsOf(caller))
+  }
+
+  private rightsOf({ principal }: QueueCaller): MayUseTopic {
+    return (operation, topic) => this.services.context.authorize(principal, operation, 'topic', topic)
   }
 
   private exists(topic: string): boolean {
@@ -211,7 +225,7 @@ export class QueueAdmin {
     return names.filter((name) => this.services.admission.rights.allows(caller, groupConfigsRow, name)).sort()
   }
 
-  /** An empty value resets a setting. The queue need not exist. Resolves with the settings that are set. */
+  /** An empty value resets a setting. The queue need not exist. Resolves with the settings that are in force. */
   async configure(
     caller: QueueCaller,
     group: string,
@@ -221,7 +235,7 @@ export class QueueAdmin {
     this.services.admission.admit(caller, 'ConfigureQueue', group)
     checkQueueName(group)
     const changes = plainQueueEntries(entries)
-    if (Object.keys(changes).length === 0) return (await this.stored(caller, group)).entries
+    if (Object.keys(changes).length === 0) return this.inForce(caller, (await this.stored(caller, group)).entries)
     const change = async (): Promise<QueueEntries> => {
       const target = changes[letterTopic] ?? ''
       const denial = this.denialOfLetters(caller, target)
@@ -231,10 +245,14 @@ export class QueueAdmin {
       await this.link.enable(group)
       const asked = { group, changes, letterSources: caller.principal.readable, validateOnly }
       const stored = await this.link.ask(caller, 'configure', asked)
-      if (!validateOnly) await this.ensureLetterTopic(caller, target)
+      if (validateOnly) return stored.entries
+      await this.ensureLetterTopic(caller, target)
       return stored.entries
     }
-    return validateOnly ? change() : this.audit(caller, 'ConfigureQueue', group, { settings: changes }, change)
+    const changing = validateOnly
+      ? change()
+      : this.audit(caller, 'ConfigureQueue', group, { settings: changes }, change)
+    return this.inForce(caller, await changing)
   }
 
   async describe(caller: QueueCaller, group: string): Promise<QueueDescription> {
@@ -244,7 +262,8 @@ export class QueueAdmin {
     const found = await this.inspections.run(caller.account, () => this.link.ask(caller, 'describe', asked))
     const mayRead =
       admission.rights.allows(caller, groupConfigsRow, group) || admission.rights.allows(caller, takeRow, group)
-    return this.withPresentEnds(mayRead ? found : { ...found, settings: {} })
+    const settings = mayRead ? this.inForce(caller, found.settings) : {}
+    return this.withPresentEnds({ ...withVisibleProblem(found, this.rightsOf(caller)), settings })
   }
 
   /** A coordinator learns only every few seconds where a partition with a backlog ends. */
@@ -280,9 +299,10 @@ export class QueueAdmin {
     const ask = () =>
       Promise.all((this.link.topic?.partitions ?? []).map((one) => this.link.askAt(caller, one, 'list', asked)))
     const answers = await this.inspections.run(caller.account, ask)
-    const all = answers.flatMap(({ queues }) => queues).sort((one, other) => (one.group < other.group ? -1 : 1))
+    const all = answers.flatMap((answer) => answer.queues).sort((one, other) => (one.group < other.group ? -1 : 1))
     const hasMore = all.length > limit || answers.some((answer) => answer.hasMore)
-    return { queues: all.slice(0, limit), next: hasMore ? all[limit - 1]!.group : '' }
+    const queues = all.slice(0, limit).map((one) => withVisibleProblem(one, this.rightsOf(caller)))
+    return { queues, next: hasMore ? all[limit - 1]!.group : '' }
   }
 
   /** Needs the right to read the topic, because errors of jobs may quote their data. */

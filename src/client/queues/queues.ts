@@ -167,7 +167,7 @@ export class OpenQueue<Value, Key> {
   /** A worker must not run without the order or the dead letters that it relies on. Other settings lose no job. */
   private checkRefused({ refused, settings }: OpenedQueue): void {
     if (refused.length === 0) return
-    const kept = refused.map((name) => `${name}=${settings[name]}`).join(', ')
+    const kept = refused.map((name) => (name in settings ? `${name}=${settings[name]}` : `its ${name}`)).join(', ')
     const message = `queue ${this.name.group} keeps ${kept}, because a change needs alterConfigs on its group`
     const remedy = "Ask the broker's operator to run `streambus queue set`, or leave these options out."
     const lacksOrder = refused.includes('queue.order') && settings['queue.order'] === 'none'

@@ -8,6 +8,7 @@ import * as messages from '#core/wire/kafka/messages.generated.js'
 import { hasTransactions } from '#core/cluster/metadata/feature-level.js'
 import type { CommittedOffset, FetchOffsetsRequest } from '#core/wire/protocol/codecs.generated.js'
 import { transactionMessages } from '#core/coordinators/transaction/messages.js'
+import { withoutReasons } from '#core/frontend/groups/failure-reasons.js'
 import type { KafkaApi, KafkaCall } from '../api.js'
 import { distinct } from '../apis/lookup.js'
 import { failureOf, kafkaOnly } from '../kafka-errors.js'
@@ -30,7 +31,8 @@ export const offsetFetch: KafkaApi<messages.OffsetFetchRequest, messages.OffsetF
       asked.keys(),
       async (groupId, coordinator) => {
         const named = asked.get(groupId)
-        const ask: AskOffsets = (topicIds) => offsetsOf(call, coordinator, { group: groupId, topicIds }, request)
+        const ask: AskOffsets = async (topicIds) =>
+          (await offsetsOf(call, coordinator, { group: groupId, topicIds }, request)).map((one) => shownTo(call, one))
         const topics = await (named ? namedOffsets(call, ask, named) : allOffsets(call, ask))
         return { groupId, topics, errorCode: 0 }
       },
@@ -56,6 +58,13 @@ async function offsetsOf(
   const { stored, unstable } = await coordinator.send('FetchOffsets', transactionMessages.fetchStableOffsets, asked)
   const waiting = unstable.map((one) => ({ ...one, errorCode: kafkaOnly.UNSTABLE_OFFSET_COMMIT }))
   return waiting.length === 0 ? stored.offsets : distinct<Offset>([...stored.offsets, ...waiting], keyOf)
+}
+
+function shownTo(call: KafkaCall, offset: Offset): Offset {
+  if (!offset.metadata) return offset
+  const name = call.broker.image().topicById(offset.topicId)?.name
+  const mayRead = name !== undefined && isAuthorized(call, 'read', 'topic', name)
+  return mayRead ? offset : { ...offset, metadata: withoutReasons(offset.metadata) }
 }
 
 const keyOf = ({ topicId, partition }: Offset): string => `${topicId}/${partition}`

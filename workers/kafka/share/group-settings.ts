@@ -22,7 +22,9 @@ const resets = Object.keys(queueSettingRows).flatMap((name) => (name.startsWith(
 export async function queueSettings({ broker, caller }: ListenerCall, group: string): Promise<DescribedSetting[]> {
   if (!hasLevel8(broker.image()) || group === '' || group.length > queueLimits.nameCharacters) return []
   const entries = await patiently(broker, () => broker.services.queues.admin.settings(caller, group))
-  return Object.entries(queueSettingRows).map(([name, row]) => ({
+  const shown = broker.services.queues.admin.inForce(caller, entries)
+  const rows = Object.entries(queueSettingRows).filter(([name]) => name in shown)
+  return rows.map(([name, row]) => ({
     name,
     value: entries[name] ?? row.defaultValue,
     isDefault: entries[name] === undefined,

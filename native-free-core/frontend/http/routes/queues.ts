@@ -3,7 +3,6 @@
  * Runs on: main. Touches: the queues through the operations.
  */
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
-import { effectiveQueueEntries } from '#core/base/config/queue-config.js'
 import { queueLimits } from '#core/base/config/queue-limits.js'
 import type { ApiName } from '#core/wire/protocol/codecs.generated.js'
 import { rowOf } from '../../auth/authorize.js'
@@ -318,8 +317,7 @@ export const queueRoutes: readonly Route[] = [
     errors: [...errors.slice(1), 'INVALID_CONFIG'],
     async handle(call) {
       const changes = settingTexts((await readJson<{ settings: Settings }>(call, change)).settings)
-      const entries = await call.services.queues.admin.configure(call, nameOf(call).group, changes)
-      call.json(200, { settings: effectiveQueueEntries(entries) })
+      call.json(200, { settings: await call.services.queues.admin.configure(call, nameOf(call).group, changes) })
     },
   },
   {
