@@ -44,6 +44,7 @@ const tales: Readonly<Record<string, DescribeEntry>> = {
     plain: `Topic ${topic} was deleted`,
   }),
   AlterTopicConfig: ({ resourceName: topic, details: { configs } }) => eventTextOf(changesOf(configs), ` of ${topic}`),
+  KeepDeadLetters: ({ resourceName: topic, details: { configs } }) => eventTextOf(changesOf(configs), ` of ${topic}`),
   AddPartitions: ({ resourceName: topic, details: { partitions } }) => {
     const size = `${String(partitions)} partitions`
     return { text: `extended topic ${topic} to ${size}`, plain: `Topic ${topic} was extended to ${size}` }

@@ -31,7 +31,7 @@ import { openQueue, takeJobs, settleJobs, renewJobs, describeQueue, listQueues, 
 import { describeRows, changeRows } from './rows.js'
 import { subscribeFiltered, subscribeDecoded } from './subscribe-filtered.js'
 import { subscribe } from './subscribe.js'
-import { createTopic, deleteTopic, describeTopic, alterTopicConfig, addPartitions, partialDescribeTopic } from './topics.js'
+import { createTopic, deleteTopic, describeTopic, alterTopicConfig, keepDeadLetters, addPartitions, partialDescribeTopic } from './topics.js'
 import { initTransactions, commitInTransaction, endTransaction, listTransactions, abortTransaction } from './transactions.js'
 import { unsubscribe } from './unsubscribe.js'
 
@@ -43,6 +43,7 @@ export const messages: readonly Message[] = [
   deleteTopic,
   describeTopic,
   alterTopicConfig,
+  keepDeadLetters,
   addPartitions,
   deleteRecords,
   initProducerId,

@@ -5,6 +5,7 @@
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { missingOfTopic } from '#core/client/missing-partitions.js'
 import * as codecs from '#core/wire/protocol/codecs.generated.js'
+import { keepLetters } from '../admission/letter-topics.js'
 import { configs, configsOf, integer, optional, topic } from '../requests/json-rules.js'
 import { recordOf } from '../requests/operation-texts.js'
 import { partitionInfosOf } from '../requests/partition-leaders.js'
@@ -66,6 +67,17 @@ export const alterTopicConfig: Operation<codecs.AlterTopicConfigRequest, Nothing
   },
   async run(services, caller, request) {
     await services.topicAdmin.alterConfigs(caller, request)
+    return {}
+  },
+}
+
+export const keepDeadLetters: Operation<codecs.KeepDeadLettersRequest, Nothing> = {
+  name: 'KeepDeadLetters',
+  read: codecs.readKeepDeadLettersRequest,
+  write: writeNothing,
+  async run(services, caller, { name }) {
+    services.admission.admit(caller, 'KeepDeadLetters', name)
+    await keepLetters(services, caller, services.topicNamed(caller, name).name)
     return {}
   },
 }

@@ -10,9 +10,11 @@ import { delayHeader } from '#core/storage/log/delayed-record.js'
 import { partitionForKey } from '#core/storage/log/murmur2.js'
 import { RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'
 import { deadLetterPrefix, kafkaLetterPrefix } from '#core/wire/protocol/dead-letter-headers.js'
+import { keepLetters } from '../admission/letter-topics.js'
 import { wholeBatch } from '../admission/write-rules.js'
 import { brokerAccount } from '../fair/account.js'
 import type { BaseServices } from '../front-end-services.js'
+import { brokerCaller } from '../groups/broker-caller.js'
 import { produceOwnBatch } from '../requests/own-batch.js'
 
 const broker = { account: brokerAccount }
@@ -29,6 +31,8 @@ export async function writeLetters(
   const fail = (error: unknown): void => void (problem = StreamBusError.from(error).message.slice(0, 300))
   const topic = services.context.cluster.image().topicByName(order.topic)
   if (topic === undefined) return { stored, problem: `topic ${order.topic} doesn't exist; create it` }
+  // Letters don't wait for the metadata. After a failure, the next order tries again.
+  keepLetters(services, brokerCaller, topic.name).catch(() => {})
   let [writes, sizeBytes] = [[] as Promise<unknown>[], 0]
   for (const [index, letter] of order.letters.entries()) {
     try {

@@ -25,6 +25,7 @@ import type {
   QueueDescription,
   QueueSummary,
 } from '#core/wire/protocol/queue-documents.js'
+import { keepLetters } from '../admission/letter-topics.js'
 import { audited } from '../auth/audit.js'
 import { groupConfigsRow, rowOf } from '../auth/authorize.js'
 import type { BaseServices } from '../front-end-services.js'
@@ -128,6 +129,7 @@ export class QueueAdmin {
     // It comes last, so that a refused queue leaves no topic behind. Letters wait for it.
     const chosen = opened.entries[letterTopic] ?? ''
     if (this.denialOfLetters(caller, chosen) === undefined) await this.ensureLetterTopic(caller, chosen)
+    await keepLetters(this.services, caller, chosen)
     return { settings: this.inForce(caller, opened.entries), refused: opened.refused, maxDelayMs }
   }
 
@@ -247,6 +249,7 @@ export class QueueAdmin {
       const stored = await this.link.ask(caller, 'configure', asked)
       if (validateOnly) return stored.entries
       await this.ensureLetterTopic(caller, target)
+      await keepLetters(this.services, caller, target)
       return stored.entries
     }
     const changing = validateOnly

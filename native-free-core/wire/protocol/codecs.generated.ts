@@ -1513,6 +1513,32 @@ export function readAlterTopicConfigResponse(_reader: ByteReader): AlterTopicCon
   return {}
 }
 
+/** Declares that a topic holds dead letters. Unless it has a retention.ms of its own, it gets -1. */
+export interface KeepDeadLettersRequest {
+  /** The topic's name. */
+  readonly name: string
+}
+
+export function writeKeepDeadLettersRequest(writer: ByteWriter, value: KeepDeadLettersRequest): void {
+  writer.string(value.name)
+}
+
+export function readKeepDeadLettersRequest(reader: ByteReader): KeepDeadLettersRequest {
+  return {
+    name: reader.string(),
+  }
+}
+
+/** The answer to KeepDeadLetters. */
+export type KeepDeadLettersResponse = Readonly<Record<never, never>>
+
+export function writeKeepDeadLettersResponse(_writer: ByteWriter, _value: KeepDeadLettersResponse): void {
+}
+
+export function readKeepDeadLettersResponse(_reader: ByteReader): KeepDeadLettersResponse {
+  return {}
+}
+
 /** Adds partitions to a topic. Stored records stay where they are. */
 export interface AddPartitionsRequest {
   /** The topic's name. */
@@ -4769,6 +4795,7 @@ export const Api = {
   DeleteTopic: 4,
   DescribeTopic: 5,
   AlterTopicConfig: 6,
+  KeepDeadLetters: 161,
   AddPartitions: 160,
   DeleteRecords: 7,
   InitProducerId: 8,
@@ -4862,6 +4889,7 @@ export const codecs = {
   DeleteTopic: { request: { write: writeDeleteTopicRequest, read: readDeleteTopicRequest }, response: { write: writeDeleteTopicResponse, read: readDeleteTopicResponse } },
   DescribeTopic: { request: { write: writeDescribeTopicRequest, read: readDescribeTopicRequest }, response: { write: writeDescribeTopicResponse, read: readDescribeTopicResponse } },
   AlterTopicConfig: { request: { write: writeAlterTopicConfigRequest, read: readAlterTopicConfigRequest }, response: { write: writeAlterTopicConfigResponse, read: readAlterTopicConfigResponse } },
+  KeepDeadLetters: { request: { write: writeKeepDeadLettersRequest, read: readKeepDeadLettersRequest }, response: { write: writeKeepDeadLettersResponse, read: readKeepDeadLettersResponse } },
   AddPartitions: { request: { write: writeAddPartitionsRequest, read: readAddPartitionsRequest }, response: { write: writeAddPartitionsResponse, read: readAddPartitionsResponse } },
   DeleteRecords: { request: { write: writeDeleteRecordsRequest, read: readDeleteRecordsRequest }, response: { write: writeDeleteRecordsResponse, read: readDeleteRecordsResponse } },
   InitProducerId: { request: { write: writeInitProducerIdRequest, read: readInitProducerIdRequest }, response: { write: writeInitProducerIdResponse, read: readInitProducerIdResponse } },

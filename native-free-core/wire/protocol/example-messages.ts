@@ -139,6 +139,7 @@ export const exampleMessages: Examples = {
   },
   AddPartitions: { request: { name: 'orders', partitions: 12, validateOnly: false }, response: {} },
   AlterTopicConfig: { request: { name: 'orders', configs: [{ name: 'retention.ms', value: '' }] }, response: {} },
+  KeepDeadLetters: { request: { name: 'orders.dead' }, response: {} },
   DeleteRecords: { request: { partitionId: 7, beforeOffset: -1 }, response: { logStartOffset: 1005 } },
   InitProducerId: { request: {}, response: { producerId: 1000, producerEpoch: 0 } },
   Produce: { request: { partitionId: 7, acks: -1, batch }, response: { baseOffset: 1005, logStartOffset: 5 } },

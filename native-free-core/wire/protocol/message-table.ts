@@ -498,6 +498,13 @@ export const messageRows: Readonly<Record<string, MessageRow>> = {
     response: [],
     errors: ['UNKNOWN_TOPIC_OR_PARTITION', 'INVALID_TOPIC_EXCEPTION', 'INVALID_CONFIG', ...metadataChange],
   },
+  KeepDeadLetters: {
+    api: 161, kind: 'request', since: 7, operation: 'write', resource: 'topic',
+    about: 'Declares that a topic holds dead letters. Unless it has a retention.ms of its own, it gets -1.',
+    fields: [topicName],
+    response: [],
+    errors: ['UNKNOWN_TOPIC_OR_PARTITION', ...metadataChange],
+  },
   AddPartitions: {
     api: 160, kind: 'request', since: 1, operation: 'alter', resource: 'topic',
     about: 'Adds partitions to a topic. Stored records stay where they are.',

@@ -5,6 +5,9 @@
  */
 export const protocolVersion = 7
 
+/** From this version on, a broker knows KeepDeadLetters. */
+export const keptLettersProtocolVersion = 7
+
 /** From this version on, a broker knows RewindOffsets. An older one closes the connection. */
 export const rewindProtocolVersion = 6
 

@@ -7,8 +7,12 @@
  * consumers read the copy. The original topic is not written to, so its other readers see nothing.
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { Api, writeKeepDeadLettersRequest } from '#core/wire/protocol/codecs.generated.js'
 import { deadLetterPrefix } from '#core/wire/protocol/dead-letter-headers.js'
+import { keptLettersProtocolVersion } from '#core/wire/protocol/protocol-version.js'
 import type { NewTopic } from '../admin-types.js'
+import { call } from '../call.js'
+import type { Connection } from '../connection.js'
 import type { ConsumedRecord } from '../consumed-record.js'
 import type { Producer } from '../producer.js'
 import type { ProducerRecord } from '../producer-options.js'
@@ -29,6 +33,7 @@ export const maxLetterBytes = 16 * 1024 * 1024
 export interface DeadLetterClient {
   /** The broker's address. */
   readonly server: string
+  readonly connection: Connection
   producer(): Producer
   admin(): { createTopic(topic: NewTopic): Promise<unknown> }
 }
@@ -52,6 +57,7 @@ export class DeadLetters {
   async prepare(): Promise<void> {
     const configs = { 'retention.ms': -1, 'max.message.bytes': maxLetterBytes }
     await this.client.admin().createTopic({ name: this.topic, ifNotExists: true, configs })
+    await keepRecords(this.client.connection, this.topic)
   }
 
   /** Resolves when the letters are stored. */
@@ -63,6 +69,16 @@ export class DeadLetters {
   async close(): Promise<void> {
     await this.producer?.close()
   }
+}
+
+/** Lifts the default retention of a topic that existed before. */
+export async function keepRecords(connection: Connection, name: string): Promise<void> {
+  if (connection.hello!.protocolVersion < keptLettersProtocolVersion) return
+  const request = call(Api.KeepDeadLetters, writeKeepDeadLettersRequest, () => {})({ name })
+  await connection.request(request).catch((error: unknown) => {
+    // A program without this right fails when it has a letter to store.
+    if (!StreamBusError.is(error) || error.name !== 'TOPIC_AUTHORIZATION_FAILED') throw error
+  })
 }
 
 export type FailedRecord = Pick<ConsumedRecord, 'topic' | 'partition' | 'offset' | 'timestampMs' | 'headers'> &

@@ -54,7 +54,7 @@ const messages: readonly Row[] = [
     'Metadata DescribeTopic PartialDescribeTopic ListOffsets GetTopicHistory ListPartitions LocateTopic',
   ],
   ['read topic', 'Fetch Subscribe SubscribeFiltered SubscribeDecoded GetKey ListKeys'],
-  ['write topic', 'Produce PutKey'],
+  ['write topic', 'Produce PutKey KeepDeadLetters'],
   [producerId, 'InitProducerId'],
   [create, 'CreateTopic'],
   [remove, 'DeleteTopic', { name: gone, topic: gone }],

@@ -7,6 +7,8 @@ import { encodeUtf8, textOfUtf8 } from '#core/base/bytes/utf8.js'
 import { trueTimeOr } from '#core/base/chaos/true-time.js'
 import type { TopicImage } from '#core/cluster/metadata/metadata-image.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { keepLetters } from '#core/frontend/admission/letter-topics.js'
+import { rowOf } from '#core/frontend/auth/authorize.js'
 import { fetchOnce } from '#core/frontend/reads/fetch-once.js'
 import { RecordBatchView, type RecordReader } from '#core/storage/log/record-batch.js'
 import { partitionForKey } from '#core/storage/log/murmur2.js'
@@ -35,6 +37,10 @@ export class DeadLetters {
   async prepare(): Promise<void> {
     const configs = entriesOf({ 'retention.ms': -1, 'max.message.bytes': maxLetterBytes })
     await ensureTopic(this.call, { name: this.topic, partitions: 1, replicationFactor: -1, configs })
+    const { services } = this.call
+    // A member without this right fails when it has a letter to store.
+    if (services.admission.rights.allows(this.call, rowOf('KeepDeadLetters'), this.topic))
+      await keepLetters(services, this.call, this.topic)
   }
 
   /** Resolves with false if the record has been deleted meanwhile. Letters go one by one, to bound their memory. */
