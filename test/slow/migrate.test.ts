@@ -294,10 +294,9 @@ describe('a migration', () => {
     expect(await obstacle(backOf('swapped-empty'))).to.equal('new')
   })
 
-  it('reports missed deletions, also after the finish', async () => {
+  it('refuses to finish a copy that has missed deletions, which verify reports also after a finish', async () => {
     await createTopic(source, 'users', 1, {
       'cleanup.policy': 'compact',
-      'delete.retention.ms': '0',
       migrating: 'true',
     })
     const route = routeOf('users')
@@ -314,13 +313,21 @@ describe('a migration', () => {
       expect(await produce(cluster, [{ ...at('users'), bytes }], 'control')).to.deep.equal([0])
     }
     const before = await differences(route)
-    const { stdout } = await cli('users', 'finish', '--idle', '0s')
+    for (const more of [[], ['--force']]) {
+      const { exitCode, stderr } = await cli('users', 'finish', '--idle', '0s', ...more)
+      expect(stderr).to.match(/nothing was finished: the copy of users[^]*a deletion of its key\s+was\s+missed/)
+      expect([exitCode, await obstacle(route)]).to.deep.equal([1, 'copying'])
+    }
+    await move(route)
     const after = (await differences(route)).join()
     expect(after).to.include('only StreamBus has a record at offset 0').and.include('since the switch')
     expect(before.join())
       .to.include('a deletion of its key was missed')
       .and.include('2 keys in all, at offsets 0 and 1')
-    expect(stdout).to.include('users: the copy took longer than delete.retention.ms')
+    await clients.target.admin().deleteTopic('users')
+    expect((await cli('users', 'copy', '--until-caught-up')).exitCode).to.equal(0)
+    expect((await cli('users', 'finish', '--idle', '0s')).stdout).to.include('Finished 1 topic')
+    expect((await contentOf(target, at('users'))).records.map(({ offset }) => offset)).to.deep.equal([2])
   })
 
   const keyed = (baseOffset: number, keys: string[], offsetCount = keys.length): Uint8Array => {

@@ -13,12 +13,7 @@ import { pause, unlessAborted, whenSlow } from '#src/tools/migrate/tasks.js'
 import { Throttle } from '#src/tools/migrate/throttle.js'
 import { isBegun, Planner, type TopicPlan } from '#src/tools/migrate/topic-plans.js'
 import { verify as verifyTopics } from '#src/tools/migrate/verify.js'
-import {
-  leftGroupWarnings,
-  leftRecordWarnings,
-  tombstoneWarnings,
-  transactionHint,
-} from '#src/tools/migrate/warnings.js'
+import { leftGroupWarnings, leftRecordWarnings, transactionHint } from '#src/tools/migrate/warnings.js'
 import type { Invocation } from '../environment.js'
 import { ExitCode } from '../exit-code.js'
 import {
@@ -121,7 +116,7 @@ export function copy(invocation: Invocation, options: CopyOptions): Promise<void
 async function follow(
   migration: Migration,
   screen: MigrationScreen,
-  isOver: (progress: Progress) => boolean,
+  isOver: (progress: Progress) => boolean | Promise<boolean>,
 ): Promise<Progress | undefined> {
   const ending = new AbortController()
   const stopListening = onInterrupt(() => ending.abort())
@@ -136,7 +131,7 @@ async function follow(
       lookMs = performance.now() - startedMs
       if (progress === undefined) break
       screen.show(progress)
-      if (isOver(progress)) {
+      if (await unlessAborted(Promise.resolve(isOver(progress)), ending.signal)) {
         await migration.stop()
         return progress
       }
@@ -220,7 +215,7 @@ export function finish(invocation: Invocation, options: FinishOptions): Promise<
     await begunPlans(invocation, options, route, planner)
     const screen = new MigrationScreen(invocation, route)
     const migration = new Migration(route, { beginsTopics: false, idleMs: options.idle, report: screen.report })
-    const deadlineMs = performance.now() + options.idle + options.timeout
+    let deadlineMs = performance.now() + options.idle + options.timeout
     const mayFinish = ({ phase, topics }: Progress) =>
       phase === 'ready' ||
       phase === 'finished' ||
@@ -228,17 +223,25 @@ export function finish(invocation: Invocation, options: FinishOptions): Promise<
     let lookCount = 0
     // It takes two polls to see what is using the source.
     const isLate = () => ++lookCount > 1 && performance.now() > deadlineMs
-    const progress = await follow(migration, screen, (now) => mayFinish(now) || now.phase === 'blocked' || isLate())
+    let isChecked = false
+    const progress = await follow(migration, screen, async (now) => {
+      if (isChecked || !mayFinish(now)) return mayFinish(now) || now.phase === 'blocked' || isLate()
+      const startedMs = performance.now()
+      await migration.checkCompacted()
+      isChecked = true
+      // That can take long, so another poll must show that the source is still unused.
+      deadlineMs += performance.now() - startedMs
+      return false
+    })
     if (progress === undefined) throw failure('interrupted; nothing was finished', 'Run this again when you are ready.')
     if (!mayFinish(progress)) throw unfinished(route, progress)
     await migrateSchemas(invocation, options, 'copy')
     const access = await copyAccess(route, planner.ledger, migration.plans, 'finish')
     const plans = await migration.finish()
     const topics = plans.map(({ name }) => name)
-    const left = await leftRecordWarnings(route, plans)
-    if (left.length > 0 && progress.phase === 'finished' && options.force !== true)
+    const warnings = await leftRecordWarnings(route, plans)
+    if (warnings.length > 0 && progress.phase === 'finished' && options.force !== true)
       invocation.environment.end(ExitCode.failed)
-    const warnings = [...left, ...tombstoneWarnings(plans, commandFor(invocation, 'verify', options))]
     const [groups, uncopied] = [progress.groups.map(({ name }) => name), uncopiedOf(migration.plans)]
     const { source, target } = route
     const lines = [

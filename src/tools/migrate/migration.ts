@@ -6,19 +6,28 @@
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { installNativeCrc32c } from '#src/client/platform/node-crc32c.js'
 import { Copier } from './copier.js'
-import { expected, retriableFailure } from './failure.js'
+import { expected, failure, retriableFailure, startOver } from './failure.js'
 import { type Copies, GroupCopier, type GroupProgress } from './group-copier.js'
 import { alterSettings, hasSetting } from './kafka/admin.js'
 import type { KafkaCluster } from './kafka/cluster.js'
 import { boundsOf, deleteRecords, placeText } from './kafka/partitions.js'
 import { PartitionCopy } from './partition-copy.js'
-import { type Finding, findingOf, type Phase, problemsOf, type Progress, type TopicProgress } from './progress.js'
+import {
+  type Finding,
+  findingOf,
+  type Phase,
+  problemsOf,
+  type Progress,
+  someOf,
+  type TopicProgress,
+} from './progress.js'
 import type { Route } from './route.js'
 import { atFinish } from './settings.js'
 import { groupedBy, inParallel } from './tasks.js'
 import { Throttle } from './throttle.js'
 import { changeTopics } from './topic-changes.js'
 import { type BegunPlan, isBegun, Planner, type TopicPlan } from './topic-plans.js'
+import { verify } from './verify.js'
 
 export interface MigrationOptions {
   /** If false, only topics whose copy has already begun are copied. */
@@ -240,6 +249,24 @@ export class Migration {
     if (!isCaughtUp || (isComplete && isWaiting)) return 'copying'
     const isInUse = groups.some(({ isActiveOnSource, state }) => isActiveOnSource || state === 'early')
     return isComplete && !isInUse && nowMs - this.usedMs >= this.options.idleMs ? 'ready' : 'caught-up'
+  }
+
+  /**
+   * Throws if a compacted topic differs from its copy. The source may have removed a tombstone before it was copied, and
+   * only a comparison shows that. Call this when the copy has caught up.
+   */
+  async checkCompacted(): Promise<void> {
+    const { route, planner, options, throttle } = this
+    const plans = this.plans.filter(isBegun).filter(({ state, isCompacted }) => state === 'copying' && isCompacted)
+    if (plans.length === 0) return
+    options.report(`comparing ${someOf(plans.map(({ name }) => name))} to check that no deleted key comes back`)
+    const verdicts = await verify(route, planner, plans, { throttle, onProgress: () => {}, isFinal: true })
+    const differing = verdicts.filter(({ differences }) => differences.length > 0)
+    if (differing.length === 0) return
+    throw failure(
+      `nothing was finished: the copy of ${someOf(differing.map(({ topic }) => topic))} can't be trusted`,
+      `${differing[0]!.differences[0]}. If ${route.source.name} was in use, run this again. ${startOver(route.target.name)}`,
+    )
   }
 
   /**

@@ -33,13 +33,20 @@ type PartitionVerdict = Pick<TopicVerdict, 'topic' | 'behind' | 'deleted' | 'dif
   readonly compared?: Comparison
 }
 
+interface VerifyOptions {
+  readonly throttle: Throttle
+  readonly onProgress: (done: number) => void
+  /** The copy is about to be finished, so later records of the source explain nothing. */
+  readonly isFinal?: boolean
+}
+
 const partitionsAtOnce = 4
 
 export async function verify(
   route: Route,
   planner: Planner,
   plans: readonly BegunPlan[],
-  { throttle, onProgress }: { readonly throttle: Throttle; readonly onProgress: (done: number) => void },
+  { throttle, onProgress, isFinal = false }: VerifyOptions,
 ): Promise<TopicVerdict[]> {
   installNativeCrc32c()
   const copies = plans.flatMap((plan) =>
@@ -49,7 +56,7 @@ export async function verify(
   let doneCount = 0
   const verdicts = await inParallel(copies, partitionsAtOnce, async (copy): Promise<PartitionVerdict> => {
     const channel = channels.pop()!
-    const verdict = await verifyOne(route, planner, copy, { channel, throttle }).catch((error: unknown) => {
+    const verdict = await verifyOne(route, planner, copy, { channel, throttle, isFinal }).catch((error: unknown) => {
       const { message, remedy } = expected(error)
       return {
         topic: copy.topic,
@@ -72,7 +79,7 @@ async function verifyOne(
   route: Route,
   planner: Planner,
   copy: PartitionCopy,
-  long: { channel: string; throttle: Throttle },
+  long: { channel: string; throttle: Throttle; isFinal: boolean },
 ): Promise<PartitionVerdict> {
   const { topic, partition, map, plan } = copy
   const nothing = { startOffset: 0, stableOffset: 0, endOffset: 0 }
@@ -101,7 +108,8 @@ async function verifyOne(
     differences.push(missingRecords(compared.missing, route, endOffsets !== undefined))
   // Only if the copy has reached the source's end is it certain that no later record explains the extra one.
   const isAll =
-    compared.unexplained !== undefined && (await allBoundsOf(route.source, [copy]))[0]!.endOffset === endOffset
+    compared.unexplained !== undefined &&
+    (long.isFinal || (await allBoundsOf(route.source, [copy]))[0]!.endOffset === endOffset)
   if (isAll && differences.length === 0) differences.push(missedDeletions(compared, endOffsets !== undefined))
   if (endOffsets !== undefined) {
     if (behind > 0)

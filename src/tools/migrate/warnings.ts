@@ -113,13 +113,3 @@ export async function leftGroupWarnings({ source, target }: Route, plans: readon
     return [`The groups couldn't be compared: ${expected(error).message}.`]
   }
 }
-
-/** Nothing records how long a copy was stopped or lagging, so its total duration serves as the upper bound. */
-export function tombstoneWarnings(plans: readonly BegunPlan[], verifyCommand: string): string[] {
-  const names = plans
-    .filter(({ entry, tombstoneMs }) => entry.finishedMs! - entry.begunMs > tombstoneMs)
-    .map(({ name }) => name)
-  const risk = 'If it was stopped or behind for that long, it may have missed deletions.'
-  if (names.length === 0) return []
-  return [`${someOf(names)}: the copy took longer than delete.retention.ms. ${risk} Check with: ${verifyCommand}`]
-}
