@@ -20,6 +20,7 @@ import { Endpoint, secret, TestWorker } from './workers.js'
 
 describe("Connect's REST API", () => {
   const plain = createToken()
+  const analyst = createToken()
   const endpoint = new Endpoint()
   let folder: string
   let broker: Broker
@@ -44,7 +45,8 @@ describe("Connect's REST API", () => {
     const rights = 'roles: [produce, consume], topics: [_connector, shop], groups: [streambus-connect]'
     writeFileSync(
       `${folder}/tokens`,
-      `${rootEntry}- {name: plain, ${rights}, tokenHash: "sha256:${plain.tokenHash}"}\n`,
+      `${rootEntry}- {name: plain, ${rights}, tokenHash: "sha256:${plain.tokenHash}"}\n` +
+        `- {name: analyst, roles: [consume], topics: ["*"], tokenHash: "sha256:${analyst.tokenHash}"}\n`,
     )
     broker = await startBroker({
       port: 0,
@@ -119,6 +121,10 @@ describe("Connect's REST API", () => {
       [{ topic: 'events' }, 'did you mean topics?'],
       [{ topics: '_connectors' }, 'no "_" first'],
       [{ secret: 'short' }, 'secret is invalid'],
+      [{ secret }, 'secret has a secret'],
+      [{ secret: `${secret} \${env:SECRET}` }, 'secret has a secret'],
+      [{ authorization: 'Bearer hush' }, 'authorization has a secret'],
+      [{ secret: '${file}' }, 'the --config that has it'],
       [{ timeout: 'soon' }, '1s to 60s'],
     ] as const) {
       const { status, body } = await one.call('PUT /connectors/bad/config', { ...config, ...change })
@@ -131,6 +137,64 @@ describe("Connect's REST API", () => {
     for (const body of [[], null, { name: 'a/b', config }, { name: 'a' }])
       expect((await one.call('POST /connectors', body)).status).to.equal(400)
     expect((await one.call('GET /connectors')).body).to.deep.equal([])
+  })
+
+  it('uses the secrets of its file, and neither stores nor shows them', async () => {
+    const own = await new Endpoint().start()
+    const hook = { ...config, url: `${own.url}/hush`, secret, authorization: 'Bearer hush', topics: 'private' }
+    const shop = { 'connector.class': 'postgres', 'database.url': 'postgres://u:hush@127.0.0.1:1/d', tables: 'items' }
+    await client.admin().createTopic({ name: 'private' })
+    await client.producer().send({ topic: 'private', value: 'a' })
+    const worker = start(['--group', 'file', '--allow-host', '127.0.0.1'], { hook, shop })
+    await worker.until('it arrives', () => own.accepted.length > 0).finally(() => own.close())
+    expect([own.requests[0].path, own.requests[0].headers.authorization]).to.deep.equal(['/hook/hush', 'Bearer hush'])
+    await worker.logs("can't connect to PostgreSQL")
+    expect((await worker.call('PATCH /connectors/hook/config', { attempts: 5 })).status).to.equal(200)
+    const moved = await worker.call('PATCH /connectors/hook/config', { url: endpoint.url })
+    expect(moved.body.message).to.contain('authorization needs a worker with the --config')
+    let seen = JSON.stringify(await worker.call('GET /connectors?expand=status&expand=info'))
+    for (const topic of ['_connectors-file', '_connector_state-file'])
+      for await (const record of client.consumer({ topic, untilEnd: true }).records()) seen += record.text()
+    expect(seen + worker.stderr)
+      .to.contain('${file}')
+      .and.not.contain('hush')
+      .and.not.contain(secret)
+    await worker.stop()
+  })
+
+  it('runs with a secret that an earlier release has stored, and hides it from the API and from consumers', async () => {
+    const store = await Store.open(client, 'old')
+    await store.change('hook', () => ({
+      config: { ...config, name: 'hook', secret, from: 'latest' },
+      target: 'RUNNING',
+    }))
+    const worker = start(['--group', 'old'])
+    await worker.reaches('hook', 'RUNNING')
+    const { body } = await worker.call('GET /connectors/hook/config')
+    expect(body.secret).to.equal('${hidden}')
+    expect((await worker.call('PUT /connectors/hook/config', body)).status).to.equal(400)
+    expect((await worker.call('PATCH /connectors/hook/config', { attempts: 5 })).body.config.secret).to.equal(
+      '${hidden}',
+    )
+    const reader = await connect({ server: client.server, token: analyst.token })
+    const refusal = await reader
+      .topic(store.connectors.name)
+      .get('hook')
+      .catch((error: Error) => error.name)
+    await Promise.all([reader.close(), worker.stop()])
+    expect(refusal).to.equal('TOPIC_AUTHORIZATION_FAILED')
+  })
+
+  it('quotes no part of a password that is misplaced or not encoded', async () => {
+    for (const change of [
+      { 'database.url': 'postgres://u:p@hush/x@127.0.0.1/d' },
+      { 'slot.name': 'postgres://u:hush@127.0.0.1/d' },
+    ]) {
+      const { body } = await one.call('PUT /connectors/bad/config', { 'connector.class': 'postgres', ...change })
+      expect(body.message)
+        .to.contain(`${Object.keys(change)} is `)
+        .and.not.contain('hush')
+    }
   })
 
   it('names the right method, and the group that lacks a connector', async () => {

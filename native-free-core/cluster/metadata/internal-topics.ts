@@ -76,9 +76,14 @@ export function isAuditTopic({ name, isInternal }: { readonly name: string; read
   return isInternal === true && name === auditTopicName
 }
 
+/** Workers keep the configurations of connectors there. Earlier releases stored passwords with them. */
+export function isConnectorsTopicName(name: string): boolean {
+  return name === '_connectors' || name.startsWith('_connectors-')
+}
+
 /** Whether only admins and those whose rights name the topic may use it. */
 export function isGuardedTopicName(name: string): boolean {
-  return isReservedTopicName(name) || isAuditCopyName(name)
+  return isReservedTopicName(name) || isAuditCopyName(name) || isConnectorsTopicName(name)
 }
 
 /** The error for a topic that doesn't exist. Users can't create one with a reserved name, so that has a reason. */

@@ -2,7 +2,7 @@
  * The ACLs of one `User:` or `Group:`, indexed by the names that they match. The rules are those of Kafka's authorizer.
  * Runs on: front-end threads, shard workers and the console. Touches: nothing.
  */
-import { isGuardedTopicName } from '#core/cluster/metadata/internal-topics.js'
+import { isConnectorsTopicName, isGuardedTopicName } from '#core/cluster/metadata/internal-topics.js'
 import type { AclRow } from '#core/cluster/metadata/rows.js'
 
 export type AclResource = AclRow['resource']
@@ -105,7 +105,9 @@ export class AclIndex {
   matching(resource: AclResource, name: string): AclRow[] {
     const found = [...(this.byResource[resource]?.literal.get(name) ?? []), ...this.covering(resource, name)]
     if (found.length === 0 || resource !== 'topic' || !isGuardedTopicName(name)) return found
-    return found.filter((acl) => acl.permission === 'deny' || acl.name === name)
+    // Workers get their topics by a prefix.
+    const isNamed = (acl: AclRow): boolean => (isConnectorsTopicName(name) ? acl.name !== wildcard : acl.name === name)
+    return found.filter((acl) => acl.permission === 'deny' || isNamed(acl))
   }
 
   /** Returns the ACLs that apply to every name with this prefix. */

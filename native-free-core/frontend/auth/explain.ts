@@ -53,7 +53,7 @@ function explainByName(
   }
   if (acls[0] !== undefined) return byAcl(acls[0], operation)
   const isOwn = resource === 'topic' && isGuardedTopicName(name)
-  const hint = isOwn ? "; the broker's own topics need an ACL with their whole name" : ''
+  const hint = isOwn ? "; StreamBus's own topics need an ACL with their whole name" : ''
   return { isAllowed: false, decidedBy: 'default', reason: `no role or ACL allows it${hint}` }
 }
 

@@ -16,7 +16,7 @@ import type { MainGauges } from './main-gauges.js'
 import type { Session } from './session.js'
 import { diskLevels, statusDocument } from './status-document.js'
 import type { LazyOidc } from '#core/frontend/oidc/lazy-oidc.js'
-import { configTopicOf } from '#core/frontend/pipeline/connector-summary.js'
+import { stateTopicOf } from '#core/frontend/pipeline/connector-summary.js'
 import type { ConnectorSummary } from '#core/wire/protocol/pipeline-documents.js'
 import type { QueueSummary } from '#core/wire/protocol/queue-documents.js'
 
@@ -149,7 +149,7 @@ export class Health {
       samples.push({ name: 'streambus_shard_offline', labels, value: this.offlineShards.has(index) ? 1 : 0 })
     }
     for (const { name, group, problem } of this.sources.connectors()) {
-      if (!sees('topic', configTopicOf(group))) continue
+      if (!sees('topic', stateTopicOf(group))) continue
       const labels = { connector: aliasOf(name), group }
       samples.push({ name: 'streambus_connector_problem', labels, value: problem === '' ? 0 : 1 })
     }

@@ -7,7 +7,8 @@ import { nearestOf } from '#core/base/errors/nearest.js'
 import { type ConnectorClass, failure, isObject } from './connector.js'
 import { adviceFor, conversionText, isDebezium } from './debezium.js'
 import { postgres } from './postgres/postgres.js'
-import type { Config, SettingRow, Settings } from './settings.js'
+import { fileReference, plainSecretsOf, variable, withSecrets } from './secrets.js'
+import type { Config, SettingRow, SettingRows, Settings } from './settings.js'
 import { webhook } from './webhook.js'
 
 export const connectorClasses: ReadonlyMap<string, ConnectorClass> = new Map(Object.entries({ postgres, webhook }))
@@ -23,7 +24,6 @@ export interface Allowed {
 
 /** Connect's tools send these with every connector. */
 const commonKeys = ['name', 'connector.class', 'tasks.max']
-const variable = /\$\{env:(\w+)\}/g
 const usualPorts: Config = { 'http:': '80', 'https:': '443', 'postgres:': '5432', 'postgresql:': '5432' }
 const seeGuide = 'docs/using/connect.md lists the settings.'
 
@@ -48,8 +48,19 @@ export function configOf(name: unknown, given: unknown): Config {
   throw failure(`the settings of ${name} exceed ${maxConfigBytes} bytes`, 'Divide it into several connectors.')
 }
 
+/** Empty for an unknown class. */
+export function rowsIn(config: Config): SettingRows {
+  return connectorClasses.get(config['connector.class'] ?? '')?.rows ?? {}
+}
+
+/** Whether the worker's file has exactly this configuration. */
+export function isOwn(config: Config, { configs }: Allowed): boolean {
+  return configs.some((own) => isDeepStrictEqual(own, config))
+}
+
 /** Returns a problem for each wrong key. None quotes a secret, or the value of a variable. */
-export function problemsOf(config: Config, allowed: Allowed): Map<string, string> {
+export function problemsOf(given: Config, allowed: Allowed): Map<string, string> {
+  const config = withSecrets(given, rowsIn(given), allowed.configs)
   const className = config['connector.class'] || 'missing'
   const kind = connectorClasses.get(className)
   if (isDebezium(className)) return new Map([['connector.class', `is Debezium's; ${conversionText(config)}`]])
@@ -61,7 +72,7 @@ export function problemsOf(config: Config, allowed: Allowed): Map<string, string
     const hint = (kind === postgres ? adviceFor(key) : undefined) ?? (nearest && `did you mean ${nearest}?`)
     problems.set(key, `is unknown${hint === undefined ? '' : ` (${hint})`}`)
   }
-  const limits = allowed.configs.some((own) => isDeepStrictEqual(own, config)) ? undefined : allowed
+  const limits = isOwn(config, allowed) ? undefined : allowed
   for (const [key, row] of Object.entries(kind.rows)) {
     const problem = problemOf(config[key] ?? '', row, limits)
     if (problem !== undefined) problems.set(key, problem)
@@ -70,8 +81,17 @@ export function problemsOf(config: Config, allowed: Allowed): Map<string, string
   return conflict === undefined ? problems : new Map([conflict])
 }
 
+/** Adds the secrets that storing the configuration would give away. Those that `before` has are stored already. */
+export function problemsOfChange(config: Config, before: Config | undefined, allowed: Allowed): Map<string, string> {
+  const keys = isOwn(config, allowed) ? [] : plainSecretsOf(config, rowsIn(config))
+  const problem = 'has a secret, which would be stored in a topic; use ${env:NAME}, and a worker with --allow-env NAME'
+  const added = keys.filter((key) => config[key] !== before?.[key])
+  return new Map([...added.map((key) => [key, problem] as const), ...problemsOf(config, allowed)])
+}
+
 function problemOf(text: string, row: SettingRow, limits: Allowed | undefined): string | undefined {
   if (text === '') return row.defaultValue === undefined ? 'is missing' : undefined
+  if (text === fileReference) return 'needs a worker with the --config that has it, for the same address'
   if (text.replace(variable, '').includes('${')) return 'has an unknown placeholder; use ${env:NAME}'
   for (const [, name = ''] of text.matchAll(variable)) {
     if (limits?.variables.includes(name) === false) return `needs a worker with --allow-env ${name}`
@@ -94,18 +114,15 @@ function settingsOf(config: Config, { rows }: ConnectorClass): Settings {
   return Object.fromEntries(Object.entries(rows).map(([key, row]) => [key, resolved(config[key] || row.defaultValue!)]))
 }
 
-/** Throws USAGE with all problems. */
-export function checkConfig(config: Config, allowed: Allowed): { kind: ConnectorClass; settings: Settings } {
-  const problems = Array.from(problemsOf(config, allowed), (problem) => problem.join(' '))
-  if (problems.length > 0) throw failure(`connector ${config['name']}: ${problems.join('; ')}`, seeGuide)
-  const kind = connectorClasses.get(config['connector.class']!)!
-  return { kind, settings: settingsOf(config, kind) }
+/** Throws USAGE with all problems, if there are any. */
+export function refuseProblems(config: Config, problems: ReadonlyMap<string, string>): void {
+  // A URL under the wrong key is quoted like any other value.
+  const text = Array.from(problems, (problem) => problem.join(' ').replace(/(\/\/[^:/]*:)\S+@/g, '$1...@')).join('; ')
+  if (text !== '') throw failure(`connector ${config['name']}: ${text}`, seeGuide)
 }
 
-/** The keys of a checked configuration that hold a secret itself, instead of a variable. */
-export function plainSecretsOf(config: Config, { rows }: ConnectorClass): string[] {
-  return Object.keys(rows).filter((key) => {
-    const [text, { kind }] = [config[key], rows[key]!]
-    return text && !text.includes('${') && (kind === 'secret' || (kind === 'url' && new URL(text).password !== ''))
-  })
+export function checkConfig(config: Config, allowed: Allowed): { kind: ConnectorClass; settings: Settings } {
+  refuseProblems(config, problemsOf(config, allowed))
+  const kind = connectorClasses.get(config['connector.class']!)!
+  return { kind, settings: settingsOf(withSecrets(config, kind.rows, allowed.configs), kind) }
 }

@@ -5,9 +5,10 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { isDeepStrictEqual } from 'node:util'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
-import { checkConfig } from './check-config.js'
+import { checkConfig, isOwn, problemsOfChange, refuseProblems, rowsIn } from './check-config.js'
 import { type ConnectorClass, failure, reasonOf, type Repair, type Task } from './connector.js'
 import type { WorkerContext } from './runner.js'
+import { withReferences } from './secrets.js'
 import type { Config } from './settings.js'
 import type { StoredConnector, TargetState, Wanted } from './store.js'
 
@@ -36,9 +37,9 @@ export class Manager {
   }
 
   create(name: string, wanted: Wanted): Promise<StoredConnector> {
-    checkConfig(wanted.config, this.context.allowed)
+    const config = this.storable(wanted.config, undefined)
     return this.context.store.change(name, (before) => {
-      if (before === undefined) return wanted
+      if (before === undefined) return { ...wanted, config }
       throw new Refusal(409, `connector ${name} exists already`, `Change it with PUT /connectors/${name}/config.`)
     })
   }
@@ -46,8 +47,7 @@ export class Manager {
   /** Creates or changes a connector. An equal configuration doesn't restart it. */
   configure(name: string, change: (before: Config | undefined) => Config): Promise<StoredConnector> {
     return this.context.store.change(name, (before) => {
-      const config = change(before?.config)
-      checkConfig(config, this.context.allowed)
+      const config = this.storable(change(before?.config), before?.config)
       if (before === undefined) return { config, target: 'RUNNING' }
       if (before.config['connector.class'] !== config['connector.class']) {
         throw failure(`connector ${name} exists with another connector.class`, 'Delete it first, or use another name.')
@@ -128,6 +128,13 @@ export class Manager {
       this.context.log(`warning: ${what}; delete it yourself`)
     }
     await this.context.store.delete(name)
+  }
+
+  /** Checks a new configuration, and returns it without the secrets of the worker's file. */
+  private storable(config: Config, before: Config | undefined): Config {
+    const { allowed } = this.context
+    refuseProblems(config, problemsOfChange(config, before, allowed))
+    return isOwn(config, allowed) ? withReferences(config, rowsIn(config)) : config
   }
 
   private existing(name: string, stored: StoredConnector | undefined): StoredConnector {

@@ -3,10 +3,11 @@
  * Runs on: main. Touches: the manager.
  */
 import { releaseVersion } from '#core/version.js'
-import { configOf, connectorClasses, problemsOf } from './check-config.js'
+import { configOf, connectorClasses, problemsOfChange, rowsIn } from './check-config.js'
 import { failure, gapText, isObject, type Offset } from './connector.js'
 import { type Manager, Refusal } from './manager.js'
 import { metricsText } from './metrics.js'
+import { withoutSecrets } from './secrets.js'
 import type { Config, SettingRow, SettingRows } from './settings.js'
 import type { StoredConnector, TargetState } from './store.js'
 
@@ -34,7 +35,7 @@ export const routes: Readonly<Record<string, Route>> = {
   'GET /connectors/*': async ({ manager, name }) => [200, infoOf(await manager.get(name))],
   'DELETE /connectors/*': ({ manager, name, query }) =>
     manager.delete(name, { force: query.get('force') === 'true' }).then(() => [204]),
-  'GET /connectors/*/config': async ({ manager, name }) => [200, (await manager.get(name)).config],
+  'GET /connectors/*/config': async ({ manager, name }) => [200, infoOf(await manager.get(name)).config],
   'PUT /connectors/*/config': putConfig,
   'PATCH /connectors/*/config': patchConfig,
   'GET /connectors/*/status': async (call) => [200, await statusOf(call, await call.manager.get(call.name))],
@@ -79,7 +80,8 @@ export const routes: Readonly<Record<string, Route>> = {
 function infoOf({ config, target }: StoredConnector): { name: string; config: Config; tasks: object[]; type: string } {
   const name = config['name']!
   const type = connectorClasses.get(config['connector.class']!)?.type ?? 'unknown'
-  return { name, config, tasks: target === 'STOPPED' ? [] : [{ connector: name, task: 0 }], type }
+  const tasks = target === 'STOPPED' ? [] : [{ connector: name, task: 0 }]
+  return { name, config: withoutSecrets(config, rowsIn(config)), tasks, type }
 }
 
 async function statusOf(
@@ -184,10 +186,11 @@ function definitionOf(name: string, row: SettingRow | undefined, order: number):
 function validate({ manager, name, body }: Call): Answer {
   const rows = new Map(Object.entries(rowsOf(name)))
   const config = configOf(body['name'] ?? name, { ...body, 'connector.class': name })
-  const problems = problemsOf(config, manager.context.allowed)
+  const problems = problemsOfChange(config, undefined, manager.context.allowed)
+  const shown = withoutSecrets(config, rowsIn(config))
   const configs = [...new Set([...rows.keys(), ...problems.keys()])].map((key, order) => {
     const errors = problems.has(key) ? [`${key} ${problems.get(key)}`] : []
-    const value = { name: key, value: config[key] ?? null, recommended_values: [], errors, visible: true }
+    const value = { name: key, value: shown[key] ?? null, recommended_values: [], errors, visible: true }
     return { definition: definitionOf(key, rows.get(key), order), value }
   })
   return [200, { name, error_count: problems.size, groups: ['Common'], configs }]

@@ -5,8 +5,9 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { backoffMs } from '#core/client/backoff.js'
 import { statusIntervalMs } from '#core/frontend/pipeline/connector-summary.js'
-import { type Allowed, checkConfig, plainSecretsOf } from './check-config.js'
+import { type Allowed, checkConfig } from './check-config.js'
 import { type ConnectorClass, type Gap, gapText, isTransient, reasonOf, type Task } from './connector.js'
+import { plainSecretsOf } from './secrets.js'
 import { type Status, type Store, type StoredConnector } from './store.js'
 
 export interface WorkerContext {
@@ -77,8 +78,8 @@ export class Runner {
       reportGaps: (gaps) => this.reportGaps(gaps),
       reportProgress: (text) => this.reportProgress(text),
     }
-    for (const key of plainSecretsOf(config, kind)) {
-      this.log(`warning: readers of ${store.connectors.name} can see the secret in ${key}; use \${env:NAME}`)
+    for (const key of plainSecretsOf(config, kind.rows)) {
+      this.log(`warning: an earlier release stored the secret of ${key}; change it, and use \${env:NAME}`)
     }
     void this.repeat(() => this.measure(kind, task))
     void this.repeat(() => this.watchIdle(kind, task), idleWatchMs)

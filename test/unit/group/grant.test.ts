@@ -20,7 +20,9 @@ describe('a grant', () => {
 
   it("strictly allows the broker's own topics only if a prefix names them", () => {
     expect(Grant.all.allowsStrictly('orders')).to.equal(true)
-    expect(Grant.all.allowsStrictly('__consumer_offsets')).to.equal(false)
+    for (const name of ['__consumer_offsets', '_connectors', '_connectors-shop'])
+      expect(Grant.all.allowsStrictly(name)).to.equal(false)
+    expect(grantOf('_connector').allowsStrictly('_connectors')).to.equal(true)
     expect(grantOf('*', '__consumer').allowsStrictly('__consumer_offsets')).to.equal(true)
   })
 

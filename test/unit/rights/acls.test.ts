@@ -44,6 +44,11 @@ describe('ACLs', () => {
     }
   })
 
+  it("allow connectors' configurations by a prefix, but not by the wildcard", () => {
+    const allows = (name: string) => reads(principalOf(rowsOf([`allow read topic ${name}`])), '_connectors-shop')
+    expect(['*', '_connector*'].map(allows)).to.deep.equal([false, true])
+  })
+
   it('give the same verdict in the check, its explanation, a coordinator and the console', () => {
     const rules = ['allow', 'deny'].flatMap((permission) =>
       ['all', 'read', 'describe', 'create'].flatMap((operation) =>

@@ -44,6 +44,8 @@ export function checkDatabaseUrl(value: string): string | undefined {
     const url = new URL(value)
     const { host, user, database } = addressOf(url)
     if (!/^postgres(ql)?:$/.test(url.protocol) || !host || !user || !database || url.hash) return form
+    // A part of the password would count as the host, which errors name.
+    if (url.pathname.includes('@')) return form
     return /^(\?sslmode=(disable|require|verify-full|no-verify))?$/.test(url.search)
       ? undefined
       : 'no parameter but sslmode, with disable, require, verify-full or no-verify'
