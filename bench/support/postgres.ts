@@ -3,7 +3,7 @@
  * Runs on: main. Touches: processes, a temporary folder, loopback.
  */
 import { type ChildProcess, execFileSync, type SpawnOptions } from 'node:child_process'
-import { chownSync, existsSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
+import { appendFileSync, chownSync, existsSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { homedir, tmpdir } from 'node:os'
 import { delimiter, dirname, join } from 'node:path'
 import pg from 'pg'
@@ -18,6 +18,8 @@ export interface PostgresOptions {
   readonly major?: number | undefined
   /** Arguments of the server. */
   readonly settings?: readonly string[]
+  /** Leaves max_slot_wal_keep_size unset, as in a new installation. */
+  readonly lacksLogLimit?: boolean
 }
 
 export function hasPostgres(): boolean {
@@ -66,6 +68,8 @@ export class Postgres {
     const postgres = new Postgres(port, given)
     const args = ['-D', '.', '-U', 'postgres', '-A', 'trust', '-E', 'UTF8', '--no-locale', '--no-sync', ...more]
     await runTool(programOf('initdb', given.major), args, postgres.options)
+    if (!given.lacksLogLimit)
+      appendFileSync(join(postgres.folder, 'postgresql.conf'), 'max_slot_wal_keep_size = 10GB\n')
     return postgres
   }
 

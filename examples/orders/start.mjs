@@ -20,8 +20,7 @@ const { connect, startBroker } = await import('streambus')
 const { flow } = await import('streambus/flow')
 
 const createTable = `
-  CREATE TABLE orders (id serial PRIMARY KEY, country text NOT NULL, cents integer NOT NULL);
-  ALTER TABLE orders REPLICA IDENTITY FULL`
+  CREATE TABLE orders (id serial PRIMARY KEY, country text NOT NULL, cents integer NOT NULL)`
 const insertOrders = `
   INSERT INTO orders (country, cents)
   SELECT (ARRAY['Brazil', 'Germany', 'India', 'Japan', 'Kenya'])[1 + floor(5 * random())], 500 + 9500 * random()

@@ -26,6 +26,8 @@ const events = {
   gaps: /: gap: /g,
   refusals: /: failed: (?!.*--new-slot)/g,
   'lost slots': /: failed: .*--new-slot/g,
+  'replaced slots': /gap: .*the slot was replaced/g,
+  'gaps that heal themselves': /gap: .*by itself/g,
   'continued copies': /continuing after/g,
   recopies: /copy of public\S+ done/g,
   'copied partitions': /copy of new partitions of \S+ done/g,

@@ -48,8 +48,8 @@ describe('the connector on PostgreSQL 14 (long)', () => {
     await sql("INSERT INTO items VALUES (2, 'lost')")
     await records('items', 2)
     await promote(stage, standby)
-    await heal(await reaches('GAP'))
-    expect((await records()).slice(2)).to.deep.equal(['d id:2 2,lost -'])
+    await stage.worker.logs('the promoted standby lacks commits')
+    expect((await records('items', 3)).slice(2)).to.deep.equal(['d id:2 2,lost -'])
   })
 
   it('uses no connection that has reached another run of the server than the first', async () => {
@@ -103,9 +103,10 @@ describe('the connector on PostgreSQL 17 (long)', () => {
     await stage.sql("INSERT INTO items VALUES (2, 'b')")
     expect(await stage.records('items', 2)).to.deep.equal(['r id:1 - 1,a', 'c id:2 - 2,b'])
     await stage.sql('UPDATE t SET id = 1')
-    const trace = await stage.reaches('GAP')
-    expect(trace).to.match(/^the column twice of public.t is new/)
-    await stage.heal(trace)
+    await stage.worker.logs('gap: the column twice of public.t is new')
+    await stage.worker.logs('rows differed')
+    await stage.reaches('RUNNING')
+    expect((await stage.verify()).code).to.equal(0)
   })
 })
 
@@ -127,6 +128,31 @@ describe('the connector on PostgreSQL 18 (long)', () => {
     start()
     expect(await reaches('FAILED')).to.contain('public.items has the unpublished generated column twice')
     await sql("UPDATE items SET note = 'b'")
+  })
+
+  it('leaves the identity of a table with a virtual column, and reads its large values on request', async () => {
+    await sql(`ALTER TABLE items ADD twice int GENERATED ALWAYS AS (2 * id) VIRTUAL;
+      UPDATE items SET note = (SELECT string_agg(md5(n::text), '') FROM generate_series(1, 200) n)`)
+    start()
+    expect(await reaches('FAILED')).to.contain('FULL rules out the virtual generated column twice')
+    await stage.call('PATCH', '/config', { 'replica.identity': 'keep' })
+    await stage.worker.logs('following')
+    await sql('UPDATE items SET id = 1')
+    expect((await records('items', 2))[1]).to.match(/^u id:1 - 1,\w{6400}$/)
+    await stage.call('DELETE', '')
+  })
+
+  it("leaves the identity of a table whose generated column another program's publication lacks", async () => {
+    await sql(
+      'ALTER TABLE items ADD twice int GENERATED ALWAYS AS (2 * id) STORED; CREATE PUBLICATION theirs FOR ALL TABLES',
+    )
+    start()
+    const trace = await reaches('FAILED')
+    await sql("UPDATE items SET note = 'b'")
+    await sql(/Run (ALTER PUBLICATION theirs .*\))\./.exec(trace)[1])
+    await stage.call('POST', '/restart')
+    await stage.worker.logs('following')
+    await stage.call('DELETE', '')
   })
 
   it("is not ended by the database's timeouts", async () => {

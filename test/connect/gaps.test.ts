@@ -3,17 +3,18 @@
  * Runs on: the test process with a broker, PostgreSQL, workers.
  */
 import { expect } from 'chai'
-import { readFileSync } from 'node:fs'
 import { untilCount } from '../engines/under-load.js'
 import { Stage } from './stage.js'
-import { followNew, TestWorker } from './workers.js'
+import { followNew } from './workers.js'
 
 const parted = `CREATE TABLE t (id int PRIMARY KEY, n int) PARTITION BY RANGE (id);
   CREATE TABLE t0 PARTITION OF t FOR VALUES FROM (0) TO (10); INSERT INTO t VALUES (1, 1);`
 
 describe("the PostgreSQL connector's shapes and gaps (long)", () => {
   const stage = new Stage({}, { maxFrameBytes: 4 << 20 })
-  const { sql, start, reaches, stop, resume, heal, records, call } = stage
+  const { sql, reaches, stop, resume, heal, records, call, startStored } = stage
+  // The gaps must stay until a test has seen them. healing.test.ts has the default.
+  const start = (settings = {}) => stage.start({ 'recopy.mode': 'manual', ...settings })
 
   for (const [trace, setup] of Object.entries({
     "doesn't send the column low of public.t":
@@ -28,7 +29,7 @@ describe("the PostgreSQL connector's shapes and gaps (long)", () => {
   })) {
     it(`refuses with "${trace}" before it publishes anything`, async () => {
       await sql(setup)
-      start({ tables: 'items, t' })
+      start({ tables: 'items, t', ...(trace.startsWith('ALTER') && { 'replica.identity': 'keep' }) })
       expect(await reaches('FAILED')).to.contain(trace)
       const slots = 'SELECT slot_name FROM pg_replication_slots WHERE database = current_database()'
       expect(await sql(`SELECT pubname FROM pg_publication UNION ALL ${slots}`)).to.deep.equal([])
@@ -64,7 +65,7 @@ describe("the PostgreSQL connector's shapes and gaps (long)", () => {
       'r id:1 - 1,a',
       'r id:1,__dbz__physicalTableIdentifier:public.may - 1,may',
       'r id:1,__dbz__physicalTableIdentifier:public.june - 1,june',
-      'd id:1,__dbz__physicalTableIdentifier:public.june 1,null -',
+      'd id:1,__dbz__physicalTableIdentifier:public.june 1,june -',
     ])
     await reaches('RUNNING')
   })
@@ -106,7 +107,7 @@ describe("the PostgreSQL connector's shapes and gaps (long)", () => {
 
   it('reports a change of unit as a gap, in its status and its metrics, and heals it while others stream', async () => {
     await sql('CREATE TABLE prices (id int PRIMARY KEY, price numeric(10, 2)); INSERT INTO prices VALUES (1, 12.50)')
-    await start({ tables: 'items, prices' }).logs('following')
+    await start({ tables: 'items, prices', 'decimal.handling.mode': 'precise' }).logs('following')
     await sql('ALTER TABLE prices ALTER price TYPE numeric(12, 4)')
     const trace = await reaches('GAP')
     expect(trace).to.contain(
@@ -170,14 +171,14 @@ describe("the PostgreSQL connector's shapes and gaps (long)", () => {
   })
 
   it('takes a table out of its publication rather than break updates, also while paused', async () => {
-    await start().logs('following')
+    await start({ 'replica.identity': 'keep' }).logs('following')
     await call('PUT', '/pause').then(() => reaches('PAUSED'))
     await sql('ALTER TABLE items DROP CONSTRAINT items_pkey')
     await stage.worker.logs('no longer published')
     await sql("UPDATE items SET note = 'b'")
     await resume()
     const trace = await reaches('GAP')
-    await sql(/run (ALTER .*FULL)/.exec(trace)[1])
+    await sql('ALTER TABLE items ADD PRIMARY KEY (id)')
     await heal(trace)
   })
 
@@ -214,7 +215,9 @@ describe("the PostgreSQL connector's shapes and gaps (long)", () => {
   })
 
   it('skips a row that no broker setting allows at once, and any large row with errors.tolerance', async () => {
-    await start().logs('following')
+    await start({ 'replica.identity': 'keep' }).logs('following')
+    await stage.broker.client.admin().alterTopicConfig(`${stage.name}.public.items`, { 'max.message.bytes': 1e6 })
+    await call('POST', '/restart').then(() => stage.worker.logs('following', 2))
     await sql("INSERT INTO items VALUES (2, repeat('x', 5000000)), (3, repeat('x', 90000000)), (4, 'd')")
     expect(await reaches('GAP')).to.contain('with the key {"id":2} has 5000')
     await sql("DELETE FROM items WHERE id IN (2, 3); INSERT INTO items VALUES (5, repeat('x', 2000000)), (6, 'f')")
@@ -256,22 +259,6 @@ describe("the PostgreSQL connector's shapes and gaps (long)", () => {
     expect(events.map((event) => event.text())).to.deep.equal(['order.line', 'order_line', 'order line'])
     await stage.worker.logs('count as the same character')
   })
-
-  async function startStored(format: number, values: object): Promise<void> {
-    const [facts] = await sql(`SELECT lsn, 'items'::regclass::oid AS table, system_identifier AS system
-      FROM pg_create_logical_replication_slot('stored', 'pgoutput'), pg_control_system()`)
-    const all = { ...facts, ...values, name: stage.name, url: stage.postgres.url(stage.name) }
-    const text = readFileSync(`test/vectors/connect/format-${format}.txt`, 'utf8').replace(
-      /<(\w+)>/g,
-      (_, key) => all[key],
-    )
-    await (stage.worker = new TestWorker(stage.broker.server, {}, ['--allow-host', '127.0.0.1'])).logs('joining')
-    for (const line of text.trim().split('\n')) {
-      const [topic, key, ...value] = line.split(' ')
-      await stage.broker.client.producer().send({ topic, key, value: value.join(' ') })
-    }
-    await stage.worker.logs('following')
-  }
 
   it('keeps running from a position of 0.18 whose table it would now refuse, and says so', async () => {
     await sql("CREATE PUBLICATION stored FOR TABLE items WITH (publish = 'insert')")

@@ -99,13 +99,12 @@ describe('the PostgreSQL connector', () => {
         ADD n numeric(5, -2) DEFAULT 12300`)
     await start().logs('following')
     await sql('UPDATE items SET id = 1')
-    const row = '1,a,2020-01-02T03:04:00.000000Z,YWJj,<(1,2),3>,1,2,ew=='
+    const row = '1,a,2020-01-02T03:04:00.000000Z,YWJj,<(1,2),3>,1,2,12300'
     await expectRows(items, `r ${row}`, `u ${row}`)
   })
 
   it('moves its slot on while only another table or database is busy (long)', async () => {
     await start().logs('following')
-    expect(worker.stderr).to.contain('set max_slot_wal_keep_size')
     for (const database of [name, 'postgres']) {
       await postgres.query('CREATE TABLE busy AS SELECT generate_series(1, 300000)', database)
       const [{ lsn }] = await sql('SELECT pg_current_wal_lsn() AS lsn')
@@ -163,7 +162,7 @@ describe('the PostgreSQL connector', () => {
     'publication own_db': 'DROP PUBLICATION OWN',
   })) {
     it(`fails with "${trace}" instead of skipping changes, and starts over without its offsets (long)`, async () => {
-      await start().logs('following')
+      await start({ 'recopy.mode': 'manual' }).logs('following')
       await stop()
       await worker.until('the slot is free', async () => !(await slot()).active)
       await sql("UPDATE items SET note = 'b'")
@@ -244,6 +243,7 @@ describe('the PostgreSQL connector', () => {
   })
 
   it('fails at a row that is too large, and delivers it when the topic allows it (long)', async () => {
+    await broker.client.admin().alterTopicConfig(`${name}.public.items`, { 'max.message.bytes': 1e6 })
     await start().logs('following')
     await sql("INSERT INTO items VALUES (2, 'b'), (3, repeat('x', 3000000))")
     expect(await worker.reaches(name, 'FAILED'))

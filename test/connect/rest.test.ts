@@ -271,6 +271,10 @@ describe("Connect's REST API", () => {
         plain.token,
       )
       await worker.until('the row arrives', () => endpoint.accepted.join().includes('"after":{"id":7}'))
+      const options = /run streambus topic alter shop.public.items (.*)\./.exec(await worker.reaches('shop', 'GAP'))[1]
+      const configs = Object.fromEntries(Array.from(options.matchAll(/(\S+)=(\S+)/g), (match) => match.slice(1)))
+      await client.admin().alterTopicConfig('shop.public.items', configs)
+      await worker.reaches('shop', 'RUNNING')
     } finally {
       await postgres.close()
     }

@@ -3,6 +3,7 @@
  * Runs on: the test process with a broker, PostgreSQL, workers.
  */
 import { expect } from 'chai'
+import { readFileSync } from 'node:fs'
 import type { BrokerOptions } from '#src/index.js'
 import { hasPostgres, Postgres, type PostgresOptions } from '../../bench/support/postgres.js'
 import { type KafkaBrokers, oneBroker } from '../kafka/brokers.js'
@@ -56,6 +57,23 @@ export class Stage {
       { [this.name]: { 'slot.name': this.name, ...config } },
       args,
     ))
+  }
+
+  /** Starts a worker on the records of test/vectors/connect. */
+  startStored = async (format: number, values: object): Promise<void> => {
+    const [facts] = await this.sql(`SELECT lsn, 'items'::regclass::oid AS table, system_identifier AS system
+      FROM pg_create_logical_replication_slot('stored', 'pgoutput'), pg_control_system()`)
+    const all = { ...facts, ...values, name: this.name, url: this.postgres.url(this.name) }
+    const text = readFileSync(`test/vectors/connect/format-${format}.txt`, 'utf8').replace(
+      /<(\w+)>/g,
+      (_, key) => all[key],
+    )
+    await (this.worker = new TestWorker(this.broker.server, {}, ['--allow-host', '127.0.0.1'])).logs('joining')
+    for (const line of text.trim().split('\n')) {
+      const [topic, key, ...value] = line.split(' ')
+      await this.broker.client.producer().send({ topic, key, value: value.join(' ') })
+    }
+    await this.worker.logs('following')
   }
 
   /** Runs the arguments of `streambus connect`. */

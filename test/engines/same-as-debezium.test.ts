@@ -96,16 +96,19 @@ const schema = `CREATE EXTENSION hstore; CREATE EXTENSION citext; CREATE EXTENSI
   ${insertSamples(0)} INSERT INTO pairs VALUES (1, 'x', 'a'); INSERT INTO last VALUES (1)`
 const changes = `${insertSamples(10)} UPDATE types SET int2 = 1 WHERE id = 0; DELETE FROM types WHERE id = 1;
   UPDATE pairs SET note = 'b'; UPDATE pairs SET a = 2; TRUNCATE pairs;
-  INSERT INTO large ${large}; UPDATE large SET n = 1; UPDATE large SET id = 2; DELETE FROM large;
+  INSERT INTO large ${large}; UPDATE large SET n = 1;
   INSERT INTO whole ${large}; UPDATE whole SET n = 1; UPDATE whole SET id = 2; DELETE FROM whole;
   INSERT INTO keyless VALUES (1); UPDATE keyless SET n = 2; DELETE FROM keyless;
   INSERT INTO required VALUES (1, 2, 'x', NULL); DELETE FROM required; INSERT INTO last VALUES (2)`
+
+const likeDebezium = { 'value.encoding': 'debezium', 'replica.identity': 'keep', 'recopy.mode': 'manual' }
 
 /** docs/using/connect.md explains each. */
 const knownDifferences = [
   'types 3 after.date: -735160, Debezium -703383',
   'types 4 after.date: 2147483647, Debezium -622191234',
   'types 10 after.date: 2147483647, Debezium -2147472692',
+  ...['t', 'b', 'j', 'ts', 'ns'].map((column) => `large 1 after.${column}: as inserted, Debezium a placeholder`),
   'keyless 3 key: undefined, Debezium null',
   'keyless 3 headers: undefined, Debezium []',
   'required 0 after.d: null, Debezium 5',
@@ -158,7 +161,7 @@ describe('streambus connect beside Debezium', () => {
       const [ours, theirs] = [await followAll('ours'), await followAll('shop')]
       const shared = { 'decimal.handling.mode': mode, 'skipped.operations': mode === 'precise' ? 't' : 'none' }
       const worker = new TestWorker(broker.server, {
-        ours: { 'connector.class': 'postgres', 'database.url': postgres.url(), tables, ...shared },
+        ours: { 'connector.class': 'postgres', 'database.url': postgres.url(), tables, ...shared, ...likeDebezium },
       })
       const debezium = await startDebezium(broker.bootstrap, postgres, { 'table.include.list': 'public.*', ...shared })
       const untilLast = (count: number) =>
@@ -177,8 +180,12 @@ describe('streambus connect beside Debezium', () => {
         const [our, their] = [factsOf(ours[index]!), factsOf(theirs[index]!)]
         expect(their.size, table).to.be.greaterThan(0)
         const paths = [...new Set([...our.keys(), ...their.keys()])].filter((path) => our.get(path) !== their.get(path))
-        return paths.map(
-          (path) => `${table} ${path}: ${our.get(path)?.slice(0, 99)}, Debezium ${their.get(path)?.slice(0, 99)}`,
+        const isPlaceholder = (path: string) =>
+          table === 'large' && our.get(path) === their.get(path.replace(/^1/, '0')) && their.get(path).length < 120
+        return paths.map((path) =>
+          isPlaceholder(path)
+            ? `${table} ${path}: as inserted, Debezium a placeholder`
+            : `${table} ${path}: ${our.get(path)?.slice(0, 99)}, Debezium ${their.get(path)?.slice(0, 99)}`,
         )
       })
       expect(differences).to.deep.equal(knownDifferences)

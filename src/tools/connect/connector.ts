@@ -30,6 +30,8 @@ export interface Gap {
   readonly fix?: string | undefined
   /** Undefined if the gap ends with its cause. */
   readonly repair?: Repair['action'] | undefined
+  /** The connector starts that repair by itself. */
+  readonly isAutomatic?: true | undefined
 }
 
 export interface Repair {
@@ -82,9 +84,12 @@ export function repairCommand({ store, name }: Pick<Task, 'store' | 'name'>, act
   return ['streambus connect', action, name, quoted, group && `--group ${group}`].filter(Boolean).join(' ')
 }
 
-export function gapText(task: Pick<Task, 'store' | 'name'>, { table, reason, fix, repair }: Gap): string {
+export function gapText(task: Pick<Task, 'store' | 'name'>, { table, reason, fix, repair, isAutomatic }: Gap): string {
   const purpose = repair === 'recopy' ? 'send what differs' : 'clear the gap once you have dealt with it'
-  const command = repair && `${fix ? 'Then, to' : 'To'} ${purpose}, run: ${repairCommand(task, repair, table)}`
+  const lead = isAutomatic
+    ? `${fix ? 'Then the' : 'The'} connector sends what differs by itself. To start that at once`
+    : `${fix ? 'Then, to' : 'To'} ${purpose}`
+  const command = repair && `${lead}, run: ${repairCommand(task, repair, table)}`
   return [`${reason}.`, fix, command].filter(Boolean).join(' ')
 }
 

@@ -175,7 +175,7 @@ export class Store {
 
   /** A read by key waits for open transactions, so it never returns an outdated position. */
   position<Position>(name: string): Promise<Position | undefined> {
-    return versioned<Position>(this.client, this.state.name, [1, 2]).get(`position/${name}`)
+    return versioned<Position>(this.client, this.state.name, [1, 2, 3]).get(`position/${name}`)
   }
 
   positionRecord(name: string, position: { readonly version: number } | null): ProducerRecord {

@@ -61,6 +61,10 @@ export class History {
     this.settings = {
       'snapshot.part.rows': `${random.pick([2, 5, 1000])}`,
       'skipped.operations': random.pick(['t', 'none']),
+      // A gap that heals itself would hide a loss in a calm history.
+      'recopy.mode': this.isCalm ? 'manual' : random.pick(['auto', 'auto', 'manual']),
+      'replica.identity':
+        random.chance(0.25) || (this.isCalm && this.tables.some(({ key }) => key === 'index')) ? 'keep' : 'full',
       ...(this.ownPublication && { 'publication.name': 'theirs' }),
     }
   }
@@ -243,6 +247,13 @@ export class History {
   }
 
   private async fix(text: string): Promise<void> {
+    const topic = /streambus topic alter (\S+)/.exec(text)?.[1]
+    const unlimited = { 'cleanup.policy': 'delete', 'retention.ms': '-1' }
+    if (topic) return this.stage.manager.context.store.client.admin().alterTopicConfig(topic, unlimited)
+    if (text.includes('set replica.identity: keep')) {
+      this.settings['replica.identity'] = 'keep'
+      return this.command('keep identities', () => this.configure())
+    }
     const table = /(?:to|TABLE|of|table) (public\.\w+)/.exec(text)?.[1]
     const printed = /[Rr]un ((?:ALTER|VACUUM) .*?)(\.( |$)|, which)/.exec(text)?.[1]
     const index = `fix${this.log.length}`
@@ -271,7 +282,7 @@ export class History {
       this.log.push(`-- gap: ${reason}. ${fix ?? ''}`)
       if (fix) await this.fix(`${reason}. ${fix}`)
     }
-    const tables = [...new Set(gaps.flatMap((gap) => (gap.repair === 'recopy' ? gap.table! : [])))]
+    const tables = [...new Set(gaps.flatMap((gap) => (gap.repair === 'recopy' && !gap.isAutomatic ? gap.table! : [])))]
     if (tables.length > 0) await repair(this.stage.manager, this.name, { action: 'recopy', tables }, () => {})
     return gaps[0].reason
   }

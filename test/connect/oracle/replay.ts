@@ -19,8 +19,7 @@ const parse = (text: string) =>
   JSON.parse(text.replace(/"(?:[^"\\]|\\.)*"|-?\d+/g, (token) => (token[0] === '"' ? token : `"${token}"`)))
 
 /** What the guide says of each type, in SQL. */
-function expressionOf({ name, type, scale, unit }: Record<string, string>): string {
-  if (type === 'numeric') return `round(${name} * 10::numeric ^ ${scale})::text`
+function expressionOf({ name, type, unit }: Record<string, string>): string {
   if (type === 'timestamp') return `round(extract(epoch FROM ${name}) * ${unit})::text`
   return type === 'inet' ? `host(${name})` : `${name}::text`
 }
@@ -32,22 +31,14 @@ export async function replay(
   table: string,
   publication: string,
 ): Promise<Replay> {
-  const columns = await query(`SELECT attname AS name, typname AS type, (atttypmod - 4) & 2047 AS scale,
+  const columns = await query(`SELECT attname AS name, typname AS type,
       CASE WHEN atttypmod BETWEEN 0 AND 3 THEN 1000 ELSE 1000000 END AS unit
     FROM pg_attribute JOIN pg_type t ON t.oid = atttypid
     WHERE attrelid = '${table}'::regclass AND attnum > 0 AND NOT attisdropped
       AND (attgenerated = '' OR attgenerated = 's'
       AND EXISTS (SELECT FROM pg_publication p WHERE pubname = '${publication}' AND to_json(p) ->> 'pubgencols' = 's'))
     ORDER BY attnum`)
-  const textOf = (row: Row): string =>
-    JSON.stringify(
-      columns.map(({ name, type }) => {
-        const value = row[name] ?? null
-        if (type !== 'numeric' || value === null) return value
-        const bytes = Buffer.from(value, 'base64')
-        return `${BigInt.asIntN(8 * bytes.length, BigInt(`0x0${bytes.toString('hex')}`))}`
-      }),
-    )
+  const textOf = (row: Row): string => JSON.stringify(columns.map(({ name }) => row[name] ?? null))
   const selected = await query(`SELECT ARRAY[${columns.map(expressionOf)}] AS row FROM ${table}`)
   const { rows, counted, disorder } = await replayed(client, topic)
   const balance = new Map<string, number>()
@@ -65,7 +56,8 @@ export async function replay(
 
 async function replayed(client: Client, topic: string) {
   const rows = new Map<string, { row: Row; table: string }>()
-  const removed = new Map<string, Row>()
+  /** Keys that a row has moved to. Their insert is left out if the row is gone before its large values are read. */
+  const announced = new Set<string>()
   let counted: { row: Row; count: number; table: string }[] = []
   let disorder: string | undefined
   for await (const record of client.consumer({ topic, from: 'earliest', untilEnd: true }).records()) {
@@ -83,14 +75,12 @@ async function replayed(client: Client, topic: string) {
       if (before) counted.push({ row: before, count: -1, table })
       if (after) counted.push({ row: after, count: 1, table })
     } else {
-      if (rows.has(key) !== (op === 'u' || op === 'd')) disorder ??= `${op} of ${key} at offset ${record.offset}`
-      const oldKey = record.header('__debezium.oldkey')
-      const earlier = oldKey ? removed.get(Buffer.from(oldKey).toString()) : rows.get(key)?.row
-      for (const name in after ?? {})
-        if (after[name] === '__debezium_unavailable_value') after[name] = earlier?.[name] ?? after[name]
+      const isKnown = rows.has(key) || (announced.delete(key) && op !== 'c' && op !== 'r')
+      if (isKnown !== (op === 'u' || op === 'd')) disorder ??= `${op} of ${key} at offset ${record.offset}`
+      const newKey = record.header('__debezium.newkey')
+      if (newKey) announced.add(Buffer.from(newKey).toString())
       if (after) rows.set(key, { row: after, table })
-      else if (earlier) removed.set(key, earlier)
-      if (!after) rows.delete(key)
+      else rows.delete(key)
     }
   }
   return { rows, counted, disorder }

@@ -7,6 +7,7 @@ import { isTransient, type Task } from '../connector.js'
 import { keyOf, typeOf } from './catalog.js'
 import type { Database } from './database.js'
 import { isSameLayout } from './drift.js'
+import { reread } from './large-values.js'
 import type { Ledger } from './ledger.js'
 import { isOutboxMessage, messageRecordOf, missingOutboxColumn, outboxFormat } from './outbox.js'
 import { Output } from './output.js'
@@ -14,7 +15,7 @@ import { type Begin, type Change, lsnOf, type Message, type Relation, type Row }
 import type { CopiedPart, FollowedTable, Sighting } from './position.js'
 import { isKeyUpTo } from './table-rows.js'
 import { type Format, type Origin, TableFormat } from './table-format.js'
-import { type ColumnType, formOf, hasUnavailable } from './values.js'
+import { type ColumnType, encodingOf, formOf } from './values.js'
 
 /** The changes that are wanted. */
 interface Window {
@@ -29,6 +30,8 @@ interface Route extends Window {
   table: FollowedTable | undefined
   fromLsn: bigint
   format: Format | undefined
+  /** Set together with `format`. */
+  key?: readonly string[]
 }
 
 type RowChange = Change & { readonly kind: 'row' }
@@ -119,16 +122,50 @@ export class ChangeRouter {
   private writeRow(
     tx: Transaction,
     route: Route,
-    { before, after, lsn, isOversized }: RowChange,
-    { timeUs, transactionId }: Begin,
+    change: RowChange,
+    begin: Begin,
     part: CopiedPart | undefined,
   ): Promise<void> | undefined {
-    const table = route.table!
+    const [table, { before, lsn, isOversized }] = [route.table!, change]
     if (isOversized) return this.output.skipOversized(table)
-    const records = route.format!.recordsOf(before, after, { lsn, timeUs, transactionId })
+    let { after } = change
+    if (!table.isOutbox && after?.includes(undefined)) {
+      // An unchanged large value is never null, so null in the old row means that it wasn't sent either.
+      after = after.map((text, index) => (text === undefined ? (before?.[index] ?? undefined) : text))
+      if (after.includes(undefined)) return this.writeReread(tx, route, { ...change, after }, begin, part)
+    }
+    const records = route.format!.recordsOf(before, after, {
+      lsn,
+      timeUs: begin.timeUs,
+      transactionId: begin.transactionId,
+    })
     if (part !== undefined) return this.writeCopied(tx, route, records, [before, after], part)
-    // A row filter turns an update into an insert, for which PostgreSQL still leaves out unchanged large values.
-    if (before === undefined && after!.includes(undefined)) this.addGap(table, lackingText(table))
+    return this.output.write(tx, records, table)
+  }
+
+  private async writeReread(
+    tx: Transaction,
+    route: Route,
+    { before, after, lsn }: RowChange,
+    { timeUs, transactionId }: Begin,
+    part: CopiedPart | undefined,
+  ): Promise<void> {
+    const [table, { relation, key }] = [route.table!, route]
+    const update = { shape: this.ledger.shapes.get(table.id), relation, key: key!, row: after!, transactionId }
+    const found = await reread(this.database, update, this.task.signal)
+    if ('problem' in found)
+      return this.addGap(
+        table,
+        `an update of ${table.sqlName} was skipped for lack of its large values: ${found.problem}`,
+      )
+    const origin = { lsn, timeUs, transactionId }
+    const records = route.format!.recordsOf(before, found.row ?? after!.map((text) => text ?? null), origin)
+    // Of a row that is gone, only the deletion of its former key is left to send.
+    const last = records.pop()!
+    const names = relation.columns.filter((_, index) => after![index] === undefined).map(({ name }) => name)
+    if (found.row) records.push({ ...last, headers: { ...last.headers, 'streambus-reread': JSON.stringify(names) } })
+    if (records.length === 0) return
+    if (part !== undefined) return this.writeCopied(tx, route, records, [before, found.row], part)
     return this.output.write(tx, records, table)
   }
 
@@ -157,7 +194,6 @@ export class ChangeRouter {
     if (records.length < 3)
       return (await isCovered(after ?? before!)) ? this.output.write(tx, records, table) : undefined
     const [wasCovered, isNowCovered] = [await isCovered(before!), await isCovered(after!)]
-    if (isNowCovered && !wasCovered && hasUnavailable(String(records[2]!.value))) this.ledger.requestRecopy(table!)
     await this.output.write(tx, records.slice(wasCovered ? 0 : 2, isNowCovered ? 3 : 2), table)
   }
 
@@ -179,7 +215,7 @@ export class ChangeRouter {
         if (route.format === undefined) await this.prepare(route)
         await this.output.write(tx, route.format!.recordsOf(undefined, undefined, origin), table)
       } else {
-        const reason = `${table.sqlName} was truncated; readers learn of that only with skipped.operations: none`
+        const reason = `${table.sqlName} was truncated, and its rows got no deletions`
         this.ledger.addRemoval(table, reason, this.ledger.isHealing(table))
       }
     }
@@ -209,12 +245,13 @@ export class ChangeRouter {
     const key = [await keyOf(database, tableId), table.key].find(fits) ?? (isFull ? [] : identity)
     const shape = this.ledger.shapes.get(table.id)
     const arePartitionsFull = shape?.kind === 'p' && shape.partitions.every((leaf) => leaf.identity === 'f')
-    route.format = new TableFormat(task, table, database.database!, {
+    route.key = key
+    route.format = new TableFormat(task, table, database, {
       columns: typed,
       key,
       isFull: isFull || arePartitionsFull,
     })
-    const forms = typed.map(({ name, type }) => ({ name, form: formOf(type, task.settings['decimal.handling.mode']!) }))
+    const forms = typed.map(({ name, type }) => ({ name, form: formOf(type, encodingOf(task.settings, database)) }))
     if (shape !== undefined && !isSameLayout({ key, columns: forms }, shape))
       this.sight(table, { layout: { key, columns: forms } })
   }
@@ -265,8 +302,4 @@ function isWithin({ lsn, changes, limit }: Window, commitLsn: bigint, number: nu
 /** The last snapshot before a commit. */
 function partOf({ parts }: FollowedTable, commitLsn: bigint): CopiedPart | undefined {
   return parts?.filter(({ lsn }) => lsnOf(lsn) <= commitLsn).at(-1)
-}
-
-function lackingText({ sqlName }: FollowedTable): string {
-  return `a row of ${sqlName} has entered the publication's row filter without its large values`
 }

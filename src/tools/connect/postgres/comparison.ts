@@ -14,7 +14,6 @@ import { sentColumnsOf, type Shape } from './shape.js'
 import { Spill } from './spill.js'
 import type { TableFormat } from './table-format.js'
 import { formatOf, oversizedRow, TableRows } from './table-rows.js'
-import { hasUnavailable, isUnavailable } from './values.js'
 
 export interface Difference {
   readonly key: string | null
@@ -22,7 +21,7 @@ export interface Difference {
   readonly inTable: string | undefined
   /** Those whose values differ. */
   readonly columns: readonly string[]
-  /** The rows differ only in columns that the table has dropped, or in large values that the topic no longer has. */
+  /** The rows differ only in columns that the table has dropped. */
   readonly isMinor: boolean
   readonly format: TableFormat
 }
@@ -167,11 +166,7 @@ export class Comparison {
       return []
     }
     const place = `${partition}\t${timestampMs}\t${lsn}\t${table}`
-    if (key !== null) {
-      // An insert doesn't inherit the large values of an earlier row with its key.
-      const kind = op === '"u"' ? 'update' : 'put'
-      return [`${key}\t${kind}\t${after === 'null' ? '' : after}\t${place}`]
-    }
+    if (key !== null) return [`${key}\tput\t${after === 'null' ? '' : after}\t${place}`]
     return [
       ...(before === 'null' ? [] : [`${this.ownKeyOf(before)}\tless\t${before}\t${place}`]),
       ...(after === 'null' ? [] : [`${this.ownKeyOf(after)}\tmore\t${after}\t${place}`]),
@@ -199,9 +194,7 @@ export class Comparison {
       entry.inTopic = json
       // A key moves to another partition when the topic gets more of them.
     } else if (place === (entry.partition ?? place) || timestampMs >= entry.timestampMs!) {
-      const earlier = kind === 'update' && hasUnavailable(json) ? entry.inTopic : undefined
-      entry.inTopic = earlier === undefined ? json || undefined : withLargeValues(json, earlier)
-      Object.assign(entry, { partition: place, timestampMs })
+      Object.assign(entry, { inTopic: json || undefined, partition: place, timestampMs })
     }
   }
 
@@ -217,13 +210,10 @@ export class Comparison {
       if (inTable !== inTopic) yield plain
     } else if (inTable !== inTopic) {
       const [wanted, found] = [membersOf(inTable), membersOf(inTopic)]
-      const differing = [...wanted]
+      const columns = [...wanted]
         .filter(([name, value]) => (found.get(name) ?? 'null') !== value)
-        .map(([name]) => name)
-      const columns = differing
-        .filter((name) => !isUnavailable(found.get(name)))
-        .map((name): string => JSON.parse(name))
-      if (differing.length > 0 || [...found].some(([name, value]) => value !== 'null' && !wanted.has(name)))
+        .map(([name]): string => JSON.parse(name))
+      if (columns.length > 0 || [...found].some(([name, value]) => value !== 'null' && !wanted.has(name)))
         yield { ...plain, columns, isMinor: columns.length === 0 }
     }
   }
@@ -232,11 +222,4 @@ export class Comparison {
 /** JSON has these characters only between its tokens. */
 function oneLine(text: string | null): string | null {
   return text?.replace(/[\t\n]/g, ' ') ?? null
-}
-
-function withLargeValues(json: string, earlier: string): string {
-  const known = membersOf(earlier)
-  return objectOf(
-    Array.from(membersOf(json), ([name, value]) => [name, isUnavailable(value) ? (known.get(name) ?? value) : value]),
-  )
 }

@@ -44,6 +44,15 @@ export function lossOf(task: Task, what: string): Error {
   )
 }
 
+/** Whether the connector replaces its slot by itself: this is the same database, and nothing can bring the slot back. */
+export function isRenewable(task: Task, stored: Position, { server, slot, timelines }: Source): boolean {
+  if (task.settings['recopy.mode'] !== 'auto' || (slot !== undefined && !slot.isLost)) return false
+  if (stored.source !== server.source || stored.slot !== slotNameOf(task)) return false
+  // A copy that has outlasted one slot would outlast the next too.
+  if (stored.tables.some(({ copy, recopy }) => copy ?? recopy)) return false
+  return forkOf(task, stored, timelines) !== undefined || lsnOf(server.lsn) >= lsnOf(stored.lsn)
+}
+
 /** Throws if changes would be skipped. */
 export async function checkContinuity(
   database: Database,
@@ -122,14 +131,13 @@ export function moveTo(ledger: Ledger, lsn: string): void {
   for (const table of position.tables) Object.assign(table, { fromLsn: lsn, behind: undefined, parts: undefined })
 }
 
-/** Plans a comparison of every table, because the changes before the new slot are lost. */
+/** Gives every table a gap, because the changes before the new slot are lost. */
 export function startOver(task: Task, ledger: Ledger): void {
   const { position } = ledger
   const reason = 'the slot was replaced, so changes before that are missing'
   for (const root of position.tables.filter(({ parentId }) => parentId === undefined)) {
     root.gaps = undefined
     ledger.addGap(root, { reason: `${reason} from ${root.sqlName}` })
-    if (!root.isOutbox) ledger.requestRecopy(root)
     for (const table of familyOf(position, root)) ledger.setShape(table.id, undefined)
   }
   if (task.settings['outbox.messages']) ledger.addGap(undefined, { reason: `${reason} from the logical messages` })

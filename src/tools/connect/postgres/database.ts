@@ -6,7 +6,10 @@ import { createHash } from 'node:crypto'
 import type { Client, ClientConfig } from 'pg'
 import { isTransient, reasonOf, type Task } from '../connector.js'
 
-export type Database = Client
+export interface Database extends Client {
+  /** The decimals of the database's own currency, which the session's settings hide. */
+  moneyScale: number
+}
 
 const sessionSettings = Object.entries({
   DateStyle: 'ISO',
@@ -111,7 +114,7 @@ async function withConnection<Result>(
   const address = addressOf(url)
   const ca = settings['database.ca'] || undefined
   const sslMode = url.searchParams.get('sslmode') ?? (ca === undefined ? 'disable' : 'verify-full')
-  const database = new pg.Client({
+  const client = new pg.Client({
     ...address,
     ...mode,
     ssl: sslMode !== 'disable' && { ca, host: address.host, rejectUnauthorized: sslMode !== 'no-verify' },
@@ -121,12 +124,14 @@ async function withConnection<Result>(
     keepAlive: true,
     keepAliveInitialDelayMillis: 30_000,
   })
+  const database: Database = Object.assign(client, { moneyScale: 2 })
   // The current or the next query rejects as well.
   database.on('error', () => {})
   const destroy = (): void => void database.connection.stream.destroy()
   signal.addEventListener('abort', destroy)
   try {
     await database.connect().catch(explainUnreachable)
+    Object.assign(database, (await select(database, 'SELECT scale(0::money::numeric) AS "moneyScale"'))[0])
     await database.query(sessionSql)
     await checkPin(database, task)
     return await act(database)

@@ -13,7 +13,7 @@ export interface Flaw {
    * - breaks: PostgreSQL refuses the application's updates while the table is published.
    * - bars: PostgreSQL doesn't publish it.
    * - loses: rows or keys are missing from the topic.
-   * - blurs: the topic is right, but `before` is incomplete.
+   * - blurs: the topic is right by key, but `before` is incomplete, or a large value is read late.
    * - risks: an ordinary statement would make it break.
    */
   readonly effect: 'breaks' | 'bars' | 'loses' | 'blurs' | 'risks'
@@ -43,6 +43,12 @@ export function unsentIdentityOf(shape: Shape, { identity, key, generated }: Sto
   if (major < 18 || !(operations.includes('update') || operations.includes('delete'))) return []
   const sent = sentColumnsOf(shape).map(({ name }) => name)
   return generated.filter((name) => (identity === 'f' || key.includes(name)) && !sent.includes(name))
+}
+
+export function fullStatementsOf(tables: readonly Storage[]): string {
+  const statements = tables.slice(0, maxStatements).map(({ sqlName }) => `ALTER TABLE ${sqlName} REPLICA IDENTITY FULL`)
+  const rest = tables.length > maxStatements ? ` Do the same for ${tables.length - maxStatements} more partitions.` : ''
+  return `Run ${statements.join('; ')}.${rest}`
 }
 
 function storageFlawOf(shape: Shape, leaf: Storage): Flaw | undefined {
@@ -147,9 +153,7 @@ function partitionFlawsOf({ sqlName, kind, key, identity, partitions }: Shape): 
   const lacking = partial.filter((leaf) => !key.every((name) => leaf.key.includes(name)))
   const flawed = identity === 'f' ? partial : lacking
   if (flawed.length === 0) return []
-  const statements = flawed.slice(0, maxStatements).map((leaf) => `ALTER TABLE ${leaf.sqlName} REPLICA IDENTITY FULL`)
-  const rest = flawed.length > maxStatements ? ` Do the same for ${flawed.length - maxStatements} more partitions.` : ''
-  const fix = `Run ${statements.join('; ')}.${rest}`
+  const fix = fullStatementsOf(flawed)
   if (lacking.length > 0)
     return [
       { reason: `the replica identity of ${lacking[0]!.sqlName} lacks the key of ${sqlName}`, fix, effect: 'loses' },

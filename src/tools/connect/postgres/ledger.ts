@@ -8,8 +8,18 @@ import { gunzipSync, gzipSync } from 'node:zlib'
 import { assert } from '#core/base/errors/assert.js'
 import type { Producer, Transaction } from '#src/client/index.js'
 import type { Gap, Task } from '../connector.js'
+import type { Settings } from '../settings.js'
 import { lsnOf, lsnText } from './pgoutput.js'
-import { type Cursor, type FollowedTable, isBefore, lowestOf, type Position, type TableGap } from './position.js'
+import {
+  type Cursor,
+  type FollowedTable,
+  healsItself,
+  isBefore,
+  lowestOf,
+  type Position,
+  type TableGap,
+  versionOf,
+} from './position.js'
 import type { Shape } from './shape.js'
 import type { Server } from './slot.js'
 
@@ -73,14 +83,14 @@ export class Ledger {
         for (const id of this.unstoredShapes)
           tx.write(store.positionRecord(`${name}/${id}`, packed(this.shapes.get(id))))
         this.unstoredShapes.clear()
-        position.version = position.tables.some(({ copy, behind }) => copy ?? behind) ? 2 : 1
+        position.version = versionOf(position)
         tx.write(store.positionRecord(name, position))
         return this.checkedCursors()
       })
       if (cursors === undefined) return
       this.storedCursors = cursors
       this.confirm(lsnOf(lowestOf(position).lsn))
-      this.task.reportGaps(gapsOf(position))
+      this.task.reportGaps(gapsOf(position, this.task.settings))
       for (const wake of this.waiters) wake()
     })
     this.last = committed
@@ -181,6 +191,12 @@ export class Ledger {
     this.healing = undefined
     const left = root.gaps?.filter(({ isHealing, isPassing }) => !isHealing || isPassing)
     root.gaps = left?.length ? left : undefined
+  }
+
+  /** The copy has failed, so its gaps stay. */
+  abandonHealing(root: FollowedTable): void {
+    this.healing = undefined
+    for (const gap of root.gaps ?? []) gap.isHealing = undefined
   }
 
   /** Whether the stream's changes of this table are from before a snapshot that covers them. */
@@ -285,13 +301,14 @@ function unpacked(stored: Shape | Packed): Shape {
   return 'gzip' in stored ? JSON.parse(gunzipSync(Buffer.from(stored.gzip, 'base64')).toString()) : stored
 }
 
-export function gapsOf(position: Position | undefined): Gap[] {
+export function gapsOf(position: Position | undefined, settings: Settings = {}): Gap[] {
   const gaps = [...(position?.tables ?? []), ...(position === undefined ? [] : [position])].flatMap((owner): Gap[] =>
     (owner.gaps ?? []).map(({ reason, fix, isPassing }: TableGap) => ({
       table: 'sqlName' in owner ? owner.sqlName : undefined,
       reason,
       fix,
       repair: isPassing ? undefined : 'sqlName' in owner && !owner.isOutbox ? 'recopy' : 'accept',
+      isAutomatic: (!isPassing && 'sqlName' in owner && healsItself(settings, owner)) || undefined,
     })),
   )
   // What must be done in the database comes before any copy.

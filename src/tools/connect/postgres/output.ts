@@ -99,7 +99,9 @@ export class Output {
   /** Waits for a person if a setting can save the record. A row can be copied later, so less is asked for it. */
   private skip(record: ProducerRecord, table: Source, reason: string, fix: string): void {
     const isHopeless = sizeOf(record) > ((table?.isOutbox ?? true) ? largestFrameBytes - 1024 : this.frameBytes)
-    if (!isHopeless && this.task.settings['errors.tolerance'] === 'none')
+    // The table's key was another for a while, or this is a TRUNCATE. A recopy makes up for both.
+    const isCopyable = record.key === null && table?.isOutbox === false && this.ledger.shapes.get(table.id)?.key.length
+    if (!isHopeless && !isCopyable && this.task.settings['errors.tolerance'] === 'none')
       throw failure(reason, `${fix} Or set errors.tolerance: all, which skips it. Then restart the connector.`)
     this.ledger.addGap(table, { reason: `${reason}. It was skipped` })
   }
@@ -137,7 +139,10 @@ export function ensureTopic({ store, settings, signal }: Task, name: string): Pr
 
 function problemOf(record: ProducerRecord, { name, maxBytes, needsKeys }: Target): [string, string] | undefined {
   if (record.key === null && needsKeys)
-    return [`has no key, which the compacted topic ${name} needs`, "Change the topic's cleanup.policy."]
+    return [
+      `has no key, which the compacted topic ${name} needs`,
+      `Give it a key, or run streambus topic alter ${name} --config cleanup.policy=delete --config retention.ms=-1.`,
+    ]
   if (sizeOf(record) + overheadBytes <= maxBytes) return undefined
   return [
     `has ${sizeOf(record)} bytes, and the topic ${name} takes ${formatQuantity(maxBytes, 'bytes')}`,

@@ -4,6 +4,7 @@
  */
 import type { Producer } from '#src/client/index.js'
 import type { Gap, Task } from '../connector.js'
+import type { Settings } from '../settings.js'
 import { lsnOf } from './pgoutput.js'
 import type { Layout } from './shape.js'
 
@@ -16,8 +17,10 @@ export interface Cursor {
 }
 
 export interface Position extends Cursor {
-  /** It is 2 while a table has `copy` or `behind`, because a release that knows only 1 would skip its rows. */
-  version: 1 | 2
+  /** The lowest that is safe; see versionOf. */
+  version: 1 | 2 | 3
+  /** The setting value.encoding. Releases before 0.27 stored none, and wrote Debezium's. */
+  encoding?: string
   /** The server's system identifier, and the database's name. */
   source: string
   slot: string
@@ -53,6 +56,14 @@ export interface FollowedTable {
   isOutbox?: boolean
   parentId?: number
   isDropped?: true | undefined
+  /** Releases before 0.27 stored neither this nor the next three. A child has none of them. */
+  topicId?: string
+  /** The topic has the default retention, and the worker can't change it. */
+  isExpiring?: true | undefined
+  /** A recopy could repeat expired rows, or delete those of another writer, so only a person starts the next one. */
+  isManual?: true | undefined
+  /** How many recopies in a row have left a gap, and when the connector may start the next. */
+  healing?: { readonly failureCount: number; readonly dueMs: number }
   /** As of the last copy. */
   key: readonly string[]
   /** The table's snapshot holds the transactions before this. */
@@ -91,11 +102,34 @@ export interface Recopy {
   /** Only these partitions are compared, with the records since `sinceMs`. */
   readonly partitions?: readonly number[]
   readonly sinceMs?: number
+  /** The connector has asked for it, and gives it up if it fails. */
+  readonly isAutomatic?: true
 }
 
 export type Sighting =
   /** A new partition, and the transaction of its first change. */
   { readonly partitionId: number; readonly name: string; readonly transactionId: number } | { readonly layout: Layout }
+
+/** A release that knows only 2 would write another encoding, and one that knows only 1 would skip a copy's rows. */
+export function versionOf(position: Position): Position['version'] {
+  return position.encoding === 'exact' ? 3 : isCopying(position) ? 2 : 1
+}
+
+export function isCopying({ tables }: Position): boolean {
+  return tables.some(({ copy, behind }) => copy ?? behind)
+}
+
+/** A connector keeps the encoding of its earlier records, unless its configuration names one. */
+export function settingsAt(settings: Settings, position: Position | undefined): Settings {
+  if (position === undefined || settings['value.encoding']) return settings
+  return { ...settings, 'value.encoding': position.encoding ?? 'debezium' }
+}
+
+/** A recopy would send the rows that `no_data` leaves out, and delete those that `keep` keeps. */
+export function healsItself(settings: Settings, { isOutbox, isManual }: FollowedTable): boolean {
+  const isMirror = settings['snapshot.mode'] === 'initial' && settings['removed.rows'] === 'gap'
+  return isMirror && settings['recopy.mode'] === 'auto' && !isOutbox && !isManual
+}
 
 export function isBefore(one: Cursor, other: Cursor): boolean {
   return one.lsn === other.lsn ? one.changes < other.changes : lsnOf(one.lsn) < lsnOf(other.lsn)

@@ -9,7 +9,7 @@ import { checkDatabaseUrl, withDatabase } from './database.js'
 import { protect } from './inspection.js'
 import { gapsOf } from './ledger.js'
 import { lsnOf } from './pgoutput.js'
-import { type Position, withPosition } from './position.js'
+import { isCopying, type Position, withPosition } from './position.js'
 import { runSession } from './session.js'
 import { dropSlot, findSlot, primaryOf, slotNameOf } from './slot.js'
 
@@ -51,10 +51,26 @@ const rows: SettingRows = {
     defaultValue: '100000',
     check: countUpTo(10_000_000),
   },
+  'value.encoding': {
+    description:
+      "With debezium, values have Debezium's default forms. Default: as before, or exact for a new connector.",
+    defaultValue: '',
+    check: oneOf('exact', 'debezium'),
+  },
   'decimal.handling.mode': {
-    description: 'The form of numeric and money.',
-    defaultValue: 'precise',
+    description: 'The form of numeric and money. Default: string, or precise with value.encoding: debezium.',
+    defaultValue: '',
     check: oneOf('precise', 'string', 'double'),
+  },
+  'replica.identity': {
+    description: 'With keep, no table is altered, and large values that an update lacks are read from the table.',
+    defaultValue: 'full',
+    check: oneOf('full', 'keep'),
+  },
+  'recopy.mode': {
+    description: 'With manual, a gap or a lost slot waits for streambus connect recopy.',
+    defaultValue: 'auto',
+    check: oneOf('auto', 'manual'),
   },
   'skipped.operations': {
     description: 'With none, TRUNCATE gives a record.',
@@ -84,7 +100,7 @@ export const postgres: ConnectorClass = {
       : ['tables', 'is missing; set it, outbox.table or outbox.messages'],
   run: runSession,
   retained,
-  gaps: async ({ store, name }) => gapsOf(await store.position<Position>(name)),
+  gaps: async ({ store, name, settings }) => gapsOf(await store.position<Position>(name), settings),
   protect: (task) =>
     withDatabase(task, async (database) => {
       const position = await task.store.position<Position>(task.name)
@@ -99,7 +115,7 @@ export const postgres: ConnectorClass = {
 async function retained(task: Task): Promise<Retention> {
   const slot = await withDatabase(task, (database) => findSlot(database, slotNameOf(task)))
   if (!slot?.isLost) return { retainedBytes: slot?.retainedBytes ?? undefined }
-  return { loss: `PostgreSQL has given up the slot ${slotNameOf(task)}, so the connector can't continue` }
+  return { loss: `PostgreSQL has given up the slot ${slotNameOf(task)}, so the changes since then are lost` }
 }
 
 function reset(task: Task): Promise<void> {
@@ -145,7 +161,7 @@ async function alterOffsets(task: Task, given: readonly Offset[]): Promise<void>
     const slot = await withDatabase(task, (database) => findSlot(database, position.slot))
     if (slot?.lsn && lsnOf(lsn) < lsnOf(slot.lsn))
       throw failure(`the slot has passed ${lsn}`, `Use ${slot.lsn} or later.`)
-    if (position.version !== 1)
+    if (isCopying(position))
       throw failure(`${task.name} is copying a table`, 'Resume it until the copy is done, or delete its offsets.')
     const moved: Position = { ...position, lsn, changes }
     await producer.transaction((tx) => tx.write(task.store.positionRecord(task.name, moved)))

@@ -15,7 +15,7 @@ export interface Candidate {
 }
 
 /** A publication with a name of the user's choice may serve others, so nothing in it is changed or taken away. */
-function isOwn({ settings }: Task): boolean {
+export function isOwn({ settings }: Task): boolean {
   return !settings['publication.name']
 }
 

@@ -5,11 +5,13 @@
  *
  * The table's changes stop at the snapshot, so the topic shows the same moment. They catch up afterwards.
  */
+import { AssertionError } from '#core/base/errors/assert.js'
 import { countText } from '#core/base/text/quantities.js'
-import type { Task } from '../connector.js'
+import { reasonOf, type Task } from '../connector.js'
 import { Comparison, type Difference, type Member } from './comparison.js'
 import { withDatabase } from './database.js'
 import { flawsOf } from './flaws.js'
+import { postponeHealing } from './healing.js'
 import type { Ledger } from './ledger.js'
 import { Output } from './output.js'
 import { lsnOf } from './pgoutput.js'
@@ -27,7 +29,7 @@ export function recopiesOf(ledger: Ledger): FollowedTable[] {
 
 export async function recopy(task: Task, ledger: Ledger, root: FollowedTable): Promise<void> {
   const family = familyOf(ledger.position, root)
-  const request = root.recopy!
+  const [request, startedMs] = [root.recopy!, performance.now()]
   const { partitions, sinceMs } = root.copy === undefined ? request : { partitions: undefined, sinceMs: undefined }
   const what = `${partitions === undefined ? 'copy of' : 'copy of new partitions of'} ${root.sqlName}`
   task.log(`${what}: comparing with ${root.topic}`)
@@ -58,8 +60,8 @@ export async function recopy(task: Task, ledger: Ledger, root: FollowedTable): P
     const output = new Output(task, ledger)
     await output.openTopic(root.topic)
     if (partitions === undefined || comparison!.rowCount > 0) await comparison!.readTopic({ sinceMs })
-    const isWanted = ({ inTable, inTopic, isMinor }: Difference): boolean =>
-      partitions === undefined || (inTable !== undefined && (!isMinor || inTopic!.length < inTable.length))
+    const isWanted = ({ inTable, isMinor }: Difference): boolean =>
+      partitions === undefined || (inTable !== undefined && !isMinor)
     const count = await send(ledger, output, { root, lsn, isWanted, differences: comparison!.differences() })
     await ledger.commit(() => {
       if (root.recopy?.id === request.id) root.recopy = undefined
@@ -67,6 +69,7 @@ export async function recopy(task: Task, ledger: Ledger, root: FollowedTable): P
       Object.assign(root, { fromLsn: lsn, recopiedCount: count })
       if (partitions === undefined) finish(ledger, members, lsn)
       if (comparison!.oversizedCount > 0) output.skipOversized(root)
+      if (partitions === undefined) postponeHealing(root, performance.now() - startedMs)
     })
     const early = partitions?.filter((id) => ledger.earlyPartitions.delete(id)) ?? []
     if (early.length > 0 && count > 0) {
@@ -76,6 +79,16 @@ export async function recopy(task: Task, ledger: Ledger, root: FollowedTable): P
       )
     }
     task.log(`${what}: done, ${countText(count)} of ${countText(comparison!.rowCount)} rows differed`)
+  } catch (error) {
+    if (!root.recopy?.isAutomatic || error instanceof AssertionError) throw error
+    // Nobody has asked for this copy, so its failure must not stop the stream.
+    await ledger.commit(() => {
+      if (root.recopy?.id === request.id) root.recopy = undefined
+      for (const table of family) ledger.release(table)
+      ledger.abandonHealing(root)
+      postponeHealing(root, performance.now() - startedMs)
+    })
+    task.log(`warning: the ${what} has failed, and is repeated later: ${reasonOf(error)}`)
   } finally {
     clearInterval(progress)
     task.reportProgress(undefined)
@@ -101,7 +114,7 @@ function rebase(ledger: Ledger, members: readonly Member[]): void {
 
 function finish(ledger: Ledger, members: readonly Member[], fromLsn: string): void {
   for (const { table, shape } of members)
-    Object.assign(table, { key: shape.key, fromLsn, copy: undefined, parts: undefined })
+    Object.assign(table, { key: shape.key, fromLsn, copy: undefined, parts: undefined, isManual: undefined })
   ledger.noteWritten(lsnOf(fromLsn))
   ledger.endHealing(members[0]!.table)
 }

@@ -3,18 +3,29 @@
  * Runs on: main. Touches: the database, the connector's position.
  */
 import type { Producer } from '#src/client/index.js'
-import { failure, type Repair, type Task } from '../connector.js'
+import { failure, reasonOf, type Repair, type Task } from '../connector.js'
 import { keepStreaming } from './change-stream.js'
-import { checkContinuity, followFork, moveTo, readTimelines, type Source, startOver } from './continuity.js'
+import {
+  checkContinuity,
+  followFork,
+  isRenewable,
+  moveTo,
+  readTimelines,
+  type Source,
+  startOver,
+} from './continuity.js'
 import { type Database, pinToOneServer, select, withDatabase, withReplication } from './database.js'
+import { keepHealing } from './healing.js'
 import { inspect } from './inspection.js'
 import { Ledger } from './ledger.js'
+import { findMissingLimit, missingLimitError, setLimit } from './log-limit.js'
 import { ensureTopic } from './output.js'
-import { type Position, withPosition } from './position.js'
+import { type Position, settingsAt, withPosition } from './position.js'
 import { recopy, recopiesOf } from './recopy.js'
 import { createSlot, endEarlierReader, findSlot, primaryOf, slotNameOf } from './slot.js'
 import { firstCopiesOf, takeSnapshot } from './snapshot.js'
 import { keepSurveying, survey } from './survey.js'
+import { refuseMixing } from './topics.js'
 import { findWanted } from './wanted-tables.js'
 
 export async function runSession(given: Task): Promise<void> {
@@ -23,9 +34,15 @@ export async function runSession(given: Task): Promise<void> {
   pinToOneServer(task)
   await withDatabase(task, (database) =>
     withPosition(task, async (producer, stored) => {
+      task.settings = settingsAt(task.settings, stored)
       const ledger = await begin(database, task, producer, stored)
       task.report()
-      const loops = [keepStreaming(task, ledger), keepCopying(task, ledger), keepSurveying(database, task, ledger)]
+      const loops = [
+        keepStreaming(task, ledger),
+        keepCopying(task, ledger),
+        keepSurveying(database, task, ledger),
+        keepHealing(task, ledger),
+      ]
       try {
         await Promise.race(loops)
       } finally {
@@ -56,7 +73,8 @@ async function begin(
   for (const { facts } of await findWanted(database, task, stored?.tables ?? []))
     if (!facts.isOutbox && facts.parentId === undefined) await ensureTopic(task, facts.topic)
   const repairs = task.repairs.filter(({ number }) => stored !== undefined && number > (stored.repair ?? 0))
-  const isContinued = stored !== undefined && !repairs.some(({ hasNewSlot }) => hasNewSlot)
+  const isContinued =
+    stored !== undefined && !repairs.some(({ hasNewSlot }) => hasNewSlot) && !isRenewable(task, stored, source)
   const continuation = isContinued ? await checkContinuity(database, task, stored, source) : undefined
   const lsn = isContinued ? await keepSlot(task, source) : await takeSlot(database, task, source, stored)
   const position = stored ?? { version: 1, source: '', slot: '', lsn, changes: 0, tables: [] }
@@ -66,16 +84,19 @@ async function begin(
   if (continuation?.isUpgraded) task.log(`PostgreSQL was upgraded to version ${server.major}`)
   if (stored !== undefined && (continuation?.isUpgraded ?? true)) moveTo(ledger, lsn)
   for (const repair of repairs) beginRepair(ledger, repair)
+  const hasPlaceholders = stored !== undefined && stored.encoding === undefined
+  position.encoding = task.settings['value.encoding'] || 'exact'
   if (stored !== undefined && !isContinued) startOver(task, ledger)
   position.repair = Math.max(position.repair ?? 0, ...task.repairs.map(({ number }) => number))
   Object.assign(position, { source: server.source, slot: slotNameOf(task), major: server.major })
   position.timeline = source.timelines.at(-1)!
   // A release that didn't note this may have written anything before its position.
   position.writtenLsn ??= position.lsn
-  await survey(database, task, ledger, continuation?.isUpgraded ?? false)
+  await survey(database, task, ledger, { isUpgraded: continuation?.isUpgraded ?? false, hasPlaceholders })
   await ledger.commit(() => {})
-  if (server.keepSize === '-1')
-    task.log("warning: set max_slot_wal_keep_size in PostgreSQL, or its disk can fill while this connector doesn't run")
+  const limit = stored && (await findMissingLimit(database, task))
+  const unset = limit && (await setLimit(database, task, limit))
+  if (unset !== undefined) task.log(`warning: ${reasonOf(missingLimitError(unset))}`)
   return ledger
 }
 
@@ -109,9 +130,14 @@ async function takeSlot(database: Database, task: Task, source: Source, stored: 
     const what = `process ${slot.readerPid} of PostgreSQL is reading the slot ${name}`
     throw failure(what, 'Stop the program that it serves, or set slot.name.')
   }
+  const limit = stored === undefined ? await findMissingLimit(database, task) : undefined
+  if (limit?.obstacle !== undefined) throw missingLimitError(limit)
   // The publication must be older than the slot, which looks it up as of each change.
-  await inspect(database, task, stored?.tables ?? [])
+  const { tables } = await inspect(database, task, stored?.tables ?? [])
   await database.query('COMMIT')
+  await refuseMixing(database, task, tables)
+  const unset = limit && (await setLimit(database, task, limit))
+  if (unset !== undefined) throw missingLimitError(unset)
   if (slot !== undefined && stored === undefined) {
     task.log(`warning: the slot ${name} exists already, and this connector takes it over`)
     return keepSlot(task, source)

@@ -9,7 +9,7 @@ import type { Task } from '../connector.js'
 import { keySql, typeOf } from './catalog.js'
 import { type Database, select } from './database.js'
 import { publicationOf } from './slot.js'
-import { type ColumnType, formOf } from './values.js'
+import { type ColumnType, encodingOf, formOf } from './values.js'
 
 /** How a table's rows appear in records. */
 export interface Layout {
@@ -160,7 +160,7 @@ export async function readShapes(database: Database, task: Task, ids: readonly n
       const isSent =
         list?.map(Number).includes(column.number) ??
         (generated === '' || (generated === 's' && publication.sendsGenerated))
-      columns.push({ ...column, type, form: formOf(type, task.settings['decimal.handling.mode']!), isSent })
+      columns.push({ ...column, type, form: formOf(type, encodingOf(task.settings, database)), isSent })
     }
     shapes.set(row.id, { ...rest, version: 1, columns, formerNames: [], publication, readMs })
   }

@@ -20,7 +20,6 @@ export interface Server {
   readonly source: string
   readonly major: number
   readonly walLevel: string
-  readonly keepSize: string
   readonly encoding: string
   readonly lsn: string
 }
@@ -58,7 +57,7 @@ export async function primaryOf(database: Database): Promise<Server> {
     `SELECT system_identifier || '/' || current_database() AS source,
        CASE WHEN NOT pg_is_in_recovery() THEN pg_current_wal_lsn() END AS lsn,
        current_setting('server_version_num')::int / 10000 AS major, current_setting('wal_level') AS "walLevel",
-       current_setting('max_slot_wal_keep_size', true) AS "keepSize", current_setting('server_encoding') AS encoding
+       current_setting('server_encoding') AS encoding
      FROM pg_control_system()`,
   )
   if (server!.lsn !== null) return server!

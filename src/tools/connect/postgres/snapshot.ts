@@ -6,7 +6,7 @@
  * last key. The table's changes wait in the slot meanwhile, and each is then sent only if its row was copied before it.
  */
 import { countText } from '#core/base/text/quantities.js'
-import { repairCommand, type Task } from '../connector.js'
+import type { Task } from '../connector.js'
 import { type Database, withDatabase } from './database.js'
 import type { Ledger } from './ledger.js'
 import { Output } from './output.js'
@@ -73,7 +73,6 @@ async function copyTable(
   const [output, format] = [new Output(task, ledger), formatOf(database, task, table, shape)]
   await output.openTopic(table.topic)
   if (earlier.length > 0) task.log(`snapshot of ${table.sqlName}: continuing after the key (${order!.lastKey})`)
-  else if (table.parentId === undefined) await warnOfRecords(task, table)
   const rows = await TableRows.open(database, task, shape, { order })
   const keyIndexes = shape.key.map((name) => sentColumnsOf(shape).findIndex((column) => column.name === name))
   const origin = { lsn: lsnOf(lsn), timeUs: Date.now() * 1000, transactionId: null }
@@ -120,19 +119,4 @@ async function copyTable(
     task.reportProgress(undefined)
   }
   task.log(`snapshot of ${table.sqlName}: done, ${countText(count)} ${count === 1 ? 'row' : 'rows'}`)
-}
-
-async function warnOfRecords(task: Task, { topic, sqlName }: FollowedTable): Promise<void> {
-  const consumer = task.store.client.consumer({
-    topic,
-    from: 'earliest',
-    untilEnd: true,
-    creditBytes: 1024,
-    signal: task.signal,
-  })
-  const { done } = await consumer.records().next()
-  await consumer.close()
-  if (done) return
-  const command = repairCommand(task, 'recopy', sqlName)
-  task.log(`warning: ${topic} has records already. If some are of rows that are gone, this deletes them: ${command}`)
 }

@@ -9,11 +9,13 @@ import { type Database, isCatalogRace } from './database.js'
 import { attachedOf, type Drift, driftOf, formerNamesOf, hasRow, sightingDriftOf } from './drift.js'
 import type { Flaw } from './flaws.js'
 import { type Inspected, inspect } from './inspection.js'
+import { hasLargeValues } from './large-values.js'
 import type { Ledger } from './ledger.js'
 import { lsnOf } from './pgoutput.js'
 import type { FollowedTable, Sighting, TableGap } from './position.js'
-import type { Shape } from './shape.js'
+import { leavesOf, type Shape } from './shape.js'
 import { standbyTroubleOf } from './slot.js'
+import { expiryGapOf, noteTopic, tendTopic, type TopicFinding } from './topics.js'
 
 interface Finding extends Inspected {
   readonly before: Shape | undefined
@@ -21,6 +23,15 @@ interface Finding extends Inspected {
   drifts: readonly Drift[]
   /** Attached partitions that have rows. On version 14, also those that may have had some; see Ledger.renewalAfter. */
   readonly filled: number[]
+  topic?: TopicFinding | undefined
+}
+
+/** What the first survey of a run must allow for. */
+export interface Start {
+  /** pg_upgrade has rebuilt the catalog since the last survey. */
+  readonly isUpgraded: boolean
+  /** A release before 0.27 ran last. It wrote a placeholder for each large value that PostgreSQL left out. */
+  readonly hasPlaceholders: boolean
 }
 
 const minPauseMs = 1000
@@ -36,7 +47,7 @@ export async function keepSurveying(database: Database, task: Task, ledger: Ledg
     await ledger.until(() => ledger.position.tables.some(({ sightings }) => sightings), pauseMs)
     const startedMs = performance.now()
     try {
-      await survey(database, task, ledger, false)
+      await survey(database, task, ledger, undefined)
       if (ledger.server.major >= 17) task.report(await standbyTroubleOf(database))
       failureCount = 0
     } catch (error) {
@@ -47,8 +58,8 @@ export async function keepSurveying(database: Database, task: Task, ledger: Ledg
   }
 }
 
-/** `isUpgraded` says that pg_upgrade has rebuilt the catalog since the last survey. */
-export async function survey(database: Database, task: Task, ledger: Ledger, isUpgraded: boolean): Promise<void> {
+export async function survey(database: Database, task: Task, ledger: Ledger, start: Start | undefined): Promise<void> {
+  const { isUpgraded = false, hasPlaceholders = false } = start ?? {}
   // What the stream meets from now on may be newer than this survey's snapshot.
   const sighted = new Map(ledger.position.tables.map(({ id, sightings = [] }) => [id, [...sightings]]))
   const baselines = new Map(ledger.shapes)
@@ -72,11 +83,28 @@ export async function survey(database: Database, task: Task, ledger: Ledger, isU
     }
   }
   await database.query('COMMIT')
+  for (const finding of findings) {
+    finding.topic = await tendTopic(task, finding, start !== undefined)
+    if (hasPlaceholders) finding.drifts = [...finding.drifts, ...(await placeholderDriftOf(database, finding))]
+  }
   await ledger.commit(() => {
     const stored = JSON.stringify(ledger.position)
     const hasNewShapes = apply(task, ledger, findings)
     return hasNewShapes || JSON.stringify(ledger.position) !== stored
   })
+}
+
+async function placeholderDriftOf(database: Database, { known, facts, before, shape }: Finding): Promise<Drift[]> {
+  if (known === undefined || facts.isOutbox || shape === undefined) return []
+  if (before !== undefined && leavesOf(before).every(({ identity }) => identity === 'f')) return []
+  if (
+    !(await hasLargeValues(
+      database,
+      leavesOf(shape).map(({ id }) => id),
+    ))
+  )
+    return []
+  return [{ reason: `older records of ${shape.sqlName} may have a placeholder instead of a large value` }]
 }
 
 /** What a shape lacks for as long as it stays as it is. */
@@ -86,7 +114,7 @@ export function standingGapsOf(shape: Shape, flaws: readonly Flaw[], refusal?: s
     .map(({ reason, fix, effect }): TableGap => ({ reason, fix, ...(effect === 'blurs' && { isPassing: true }) }))
   if (shape.published !== null || gaps.some(({ isPassing }) => !isPassing)) return gaps
   const { name } = shape.publication
-  const fix = refusal && `PostgreSQL says "${refusal}". Run ALTER PUBLICATION ${name} ADD TABLE ONLY ${shape.sqlName}.`
+  const fix = `${refusal ? `PostgreSQL says "${refusal}". ` : ''}Run ALTER PUBLICATION ${name} ADD TABLE ONLY ${shape.sqlName}.`
   return [...gaps, { reason: `${shape.sqlName} has left the publication ${name}, or was never in it`, fix }]
 }
 
@@ -112,7 +140,8 @@ function apply(task: Task, ledger: Ledger, findings: readonly Finding[]): boolea
   for (const [index, finding] of findings.entries()) {
     const table = position.tables[index]!
     const root = ledger.tableOf(table.parentId) ?? table
-    standing.set(root, [...(standing.get(root) ?? []), ...gapsNowOf(table, finding)])
+    if (finding.topic) noteTopic(task, ledger, table, finding.known ?? finding.replaced, finding.topic)
+    standing.set(root, [...(standing.get(root) ?? []), ...gapsNowOf(task, root, table, finding)])
     noteNames(task, ledger, table, finding)
     // A copy has set a baseline of its own meanwhile. The next survey compares with that.
     if (finding.known && ledger.shapes.get(table.id) !== finding.before) continue
@@ -147,8 +176,14 @@ function newEntryOf(task: Task, ledger: Ledger, finding: Finding, isFirst: boole
   }
 }
 
-function gapsNowOf(table: FollowedTable, { shape, flaws, isMissing, refusal }: Finding): TableGap[] {
+function gapsNowOf(task: Task, root: FollowedTable, table: FollowedTable, finding: Finding): TableGap[] {
+  const { shape, flaws, isMissing, refusal } = finding
   const gaps = shape === undefined ? [] : standingGapsOf(shape, flaws, refusal)
+  if (shape !== undefined && table.isExpiring) gaps.push(expiryGapOf(task, table, shape))
+  if (shape?.identity === 'f' && shape.key.length === 0 && table.key.length > 0 && !table.isOutbox && !root.recopy) {
+    const fix = `Add a primary key to ${shape.sqlName}. To follow it without one, end the compaction of its topic, and recopy it.`
+    gaps.push({ reason: `${shape.sqlName} has lost its key, so different rows may share one`, fix, isPassing: true })
+  }
   if (isMissing) {
     const what = shape === undefined ? 'it was dropped' : `it is called ${shape.sqlName} now, and is still followed`
     const fix = 'Give a table that name, or correct the configuration.'

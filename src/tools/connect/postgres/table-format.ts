@@ -2,13 +2,15 @@
  * Turns the changes of a table into records with Debezium's keys and envelope.
  * Runs on: main. Touches: nothing.
  */
+import { assert } from '#core/base/errors/assert.js'
 import { releaseVersion } from '#core/version.js'
 import type { ProducerRecord } from '#src/client/index.js'
 import type { Task } from '../connector.js'
 import { prefixOf } from './catalog.js'
+import type { Database } from './database.js'
 import type { Row } from './pgoutput.js'
 import type { FollowedTable } from './position.js'
-import { type ColumnType, converterOf, type ToJson, unavailableJson } from './values.js'
+import { type ColumnType, converterOf, encodingOf, type ToJson } from './values.js'
 
 export interface Origin {
   readonly lsn: bigint
@@ -26,7 +28,6 @@ interface Field {
   readonly index: number
   readonly label: string
   readonly toJson: ToJson
-  readonly unavailable: string
 }
 
 export interface Columns {
@@ -45,7 +46,8 @@ function openJson(fields: readonly Field[], row: Row): string {
   let json = fields.length === 0 ? '{' : ''
   for (const field of fields) {
     const text = row[field.index]
-    json += field.label + (text === null ? 'null' : text === undefined ? field.unavailable : field.toJson(text))
+    assert(text !== undefined, 'a row has all of its values')
+    json += field.label + (text === null ? 'null' : field.toJson(text))
   }
   return json
 }
@@ -67,13 +69,12 @@ export class TableFormat implements Format {
   private middle = { timeUs: -1, transactionId: null as number | null, text: '' }
   private end = { nowMs: -1, op: '', text: '' }
 
-  constructor(task: Task, table: FollowedTable, db: string, { columns, key, isFull }: Columns) {
+  constructor(task: Task, table: FollowedTable, database: Database, { columns, key, isFull }: Columns) {
     this.topic = table.topic
     this.fields = columns.map(({ name, type }, index) => ({
       index,
       label: labelOf(name, index),
-      toJson: converterOf(type, task.settings['decimal.handling.mode']!),
-      unavailable: unavailableJson(type),
+      toJson: converterOf(type, encodingOf(task.settings, database)),
     }))
     this.key = key.map((name, place) => ({
       ...this.fields[columns.findIndex((column) => column.name === name)]!,
@@ -86,7 +87,7 @@ export class TableFormat implements Format {
       version: releaseVersion,
       connector: 'postgresql',
       name: prefixOf(task),
-      db,
+      db: database.database,
       schema: table.schema,
       table: table.name,
     }
@@ -110,17 +111,15 @@ export class TableFormat implements Format {
       const op = before !== undefined ? 'u' : origin.transactionId === null ? 'r' : 'c'
       return [this.record(op, this.keyJson(after), null, this.rowJson(after), origin)]
     }
-    // An unchanged large value is never null, so null in the old row means that it wasn't sent either.
-    const whole = after.map((text, index) => (text === undefined ? (before[index] ?? undefined) : text))
-    const [oldKey, key] = [this.keyJson(before), this.keyJson(whole)]
-    if (this.key.every(({ index }) => before[index] === whole[index]))
-      return [this.record('u', key, this.isFull ? this.rowJson(before) : null, this.rowJson(whole), origin)]
+    const [oldKey, key] = [this.keyJson(before), this.keyJson(after)]
+    if (this.key.every(({ index }) => before[index] === after[index]))
+      return [this.record('u', key, this.isFull ? this.rowJson(before) : null, this.rowJson(after), origin)]
     return [
       ...this.recordsOf(before, undefined, origin).map((record) => ({
         ...record,
         headers: { '__debezium.newkey': key },
       })),
-      { ...this.record('c', key, null, this.rowJson(whole), origin), headers: { '__debezium.oldkey': oldKey } },
+      { ...this.record('c', key, null, this.rowJson(after), origin), headers: { '__debezium.oldkey': oldKey } },
     ]
   }
 

@@ -36,12 +36,21 @@ export function beginSnapshot(database: Database, task: Task): Promise<string> {
   })
 }
 
+/** The text has the lowest running id, the first that hadn't ended, and those that ran. Records' ids have 32 bits. */
+export function visibilityOf(snapshot: string): (transactionId: number) => boolean {
+  const short = (text: string): number => Number(BigInt.asUintN(32, BigInt(text)))
+  const [, end = '', list = ''] = snapshot.split(':')
+  const running = new Set(list === '' ? [] : list.split(',').map(short))
+  const first = short(end)
+  return (id) => ((id - first) | 0) < 0 && !running.has(id)
+}
+
 export function formatOf(database: Database, task: Task, table: FollowedTable, shape: Shape): TableFormat {
   const columns = sentColumnsOf(shape)
   // Without all of its columns, the stream's key has the rest, unless the whole row is the identity.
   const sent = shape.key.filter((name) => columns.some((column) => column.name === name))
   const key = sent.length < shape.key.length && shape.identity === 'f' ? [] : sent
-  return new TableFormat(task, table, database.database!, { columns, key, isFull: true })
+  return new TableFormat(task, table, database, { columns, key, isFull: true })
 }
 
 export class TableRows {

@@ -1,8 +1,9 @@
 /**
- * Converts a value from PostgreSQL's text to Debezium's JSON. It goes from text to text, so no number loses a digit.
+ * Converts a value from PostgreSQL's text to JSON. It goes from text to text, so no number loses a digit.
  * Runs on: main. Touches: nothing.
  */
 import { parse as parseArray } from 'postgres-array'
+import type { Settings } from '../settings.js'
 import {
   dateJson,
   intervalJson,
@@ -22,13 +23,19 @@ export interface ColumnType {
   readonly members?: readonly string[] | undefined
 }
 
+export interface Encoding {
+  /** False for Debezium's defaults, some of which lose a part of the value. */
+  readonly isExact: boolean
+  /** See the setting decimal.handling.mode. */
+  readonly decimals: string
+  /** The decimals of the database's currency. */
+  readonly moneyScale: number
+}
+
 export type ToJson = (text: string) => string
-type Conversion = (text: string, modifier: number, decimals: string) => string
+type Conversion = (text: string, modifier: number, encoding: Encoding) => string
 type Nested = string | null | Nested[]
 
-const unavailable = '__debezium_unavailable_value'
-/** The modifier of a numeric with a scale of 2. */
-const twoDecimals = 6
 const asIs: ToJson = (text) => text
 const asString: ToJson = (text) => JSON.stringify(text)
 const asFloat: ToJson = (text) => (/\d$/.test(text) ? text : `"${text}"`)
@@ -43,7 +50,7 @@ const conversions = new Map(
     float4: asFloat,
     float8: asFloat,
     numeric: decimalJson,
-    money: (text, _, decimals) => decimalJson(text.replace(/[$,]/g, ''), twoDecimals, decimals),
+    money: moneyJson,
     bytea: (text) => bytesJson(Buffer.from(text.slice(2), 'hex')),
     bit: bitsJson,
     varbit: bitsJson,
@@ -58,50 +65,46 @@ const conversions = new Map(
   }),
 )
 
-/** `decimals` is the setting decimal.handling.mode. */
-export function converterOf({ name, modifier, element }: ColumnType, decimals: string): ToJson {
+export function encodingOf(settings: Settings, { moneyScale }: Pick<Encoding, 'moneyScale'>): Encoding {
+  const isExact = settings['value.encoding'] !== 'debezium'
+  const decimals = settings['decimal.handling.mode'] || (isExact ? 'string' : 'precise')
+  return { isExact, decimals, moneyScale: isExact ? moneyScale : 2 }
+}
+
+/** Undefined for PostgreSQL's text. Debezium turns months into days, and drops zones and leading zeros. */
+function conversionOf({ name, modifier }: ColumnType, { isExact }: Encoding): Conversion | undefined {
+  const isLossy = name === 'interval' || name === 'timetz' || name === 'varbit' || (name === 'bit' && modifier !== 1)
+  return isExact && isLossy ? undefined : conversions.get(name)
+}
+
+export function converterOf(type: ColumnType, encoding: Encoding): ToJson {
+  const { modifier, element } = type
   if (element !== undefined) {
-    const convert = converterOf(element, decimals)
+    const convert = converterOf(element, encoding)
     const listJson = (item: Nested): string =>
       Array.isArray(item) ? `[${item.map(listJson).join()}]` : item === null ? 'null' : convert(item)
-    return (text) => listJson(parseArray(text))
+    // The text begins with the bounds if the first index isn't 1, which a list can't express.
+    return (text) => (text[0] === '[' && encoding.isExact ? asString(text) : listJson(parseArray(text)))
   }
-  const conversion = conversions.get(name)
-  return conversion === undefined ? asString : (text) => conversion(text, modifier, decimals)
+  const conversion = conversionOf(type, encoding)
+  return conversion === undefined ? asString : (text) => conversion(text, modifier, encoding)
 }
 
 /** Names what a reader must know to understand a value. Two types with the same form give a value the same JSON. */
-export function formOf({ name, modifier, element }: ColumnType, decimals: string): string {
-  if (element !== undefined) return `a list of ${formOf(element, decimals)}`
+export function formOf(type: ColumnType, encoding: Encoding): string {
+  const [{ name, modifier, element }, { decimals, moneyScale }] = [type, encoding]
+  if (element !== undefined) return `a list of ${formOf(element, encoding)}`
+  if (conversionOf(type, encoding) === undefined) return 'text'
   if (/^(int[248]|oid)$/.test(name)) return 'integers'
   if (name === 'time' || name === 'timestamp') return `${name} in ${unitUs(modifier) === 1 ? 'micro' : 'milli'}seconds`
   if (name === 'timestamptz') return `timestamptz with ${modifier < 0 ? 6 : modifier} decimals`
   if (name === 'bit' || name === 'varbit') return modifier === 1 ? 'bool' : 'bits'
-  if (name !== 'numeric' && name !== 'money') return conversions.has(name) ? name : 'text'
-  if (decimals !== 'precise') return `decimals as ${decimals}`
+  if (name !== 'numeric' && name !== 'money') return name
+  if (decimals !== 'precise')
+    return `decimals as ${decimals}${name === 'money' && moneyScale !== 2 ? ' in its unit' : ''}`
   return name === 'numeric' && modifier < 0
     ? 'decimals with their scale'
-    : `units of 1e${-scaleOf(name === 'money' ? twoDecimals : modifier)}`
-}
-
-/** The mark for a large value that an update left unchanged, and that PostgreSQL therefore didn't send. */
-export function unavailableJson({ name, element }: ColumnType): string {
-  if (element?.name === 'int4' || element?.name === 'int8') return `[${Buffer.from(unavailable).join()}]`
-  if (element !== undefined) return `[${unavailableJson(element)}]`
-  return name === 'bytea' ? bytesJson(Buffer.from(unavailable)) : asString(unavailable)
-}
-
-const unavailableForms = ['text', 'bytea', 'int4'].map((name) =>
-  unavailableJson({ name: '', modifier: -1, element: { name, modifier: -1 } }).slice(1, -1),
-)
-
-/** Whether a row's JSON may have such a mark. */
-export function hasUnavailable(json: string): boolean {
-  return unavailableForms.some((form) => json.includes(form))
-}
-
-export function isUnavailable(value: string | undefined): boolean {
-  return unavailableForms.some((form) => value === form || value === `[${form}]`)
+    : `units of 1e${-(name === 'money' ? moneyScale : scaleOf(modifier))}`
 }
 
 /** The modifier is 4 more than a number whose lowest 11 bits are the scale, which may be negative. */
@@ -113,7 +116,15 @@ function bytesJson(bytes: Buffer): string {
   return `"${bytes.toString('base64')}"`
 }
 
-function decimalJson(text: string, modifier: number, decimals: string): string {
+/** The session prints any currency as dollars and cents. */
+function moneyJson(text: string, _: number, encoding: Encoding): string {
+  const { moneyScale } = encoding
+  const digits = String(BigInt(text.replace(/\D/g, ''))).padStart(moneyScale + 1, '0')
+  const number = moneyScale === 0 ? digits : `${digits.slice(0, -moneyScale)}.${digits.slice(-moneyScale)}`
+  return decimalJson(text[0] === '-' ? `-${number}` : number, moneyScale + 4, encoding)
+}
+
+function decimalJson(text: string, modifier: number, { decimals }: Encoding): string {
   if (decimals === 'double') return asFloat(text)
   const special = /\d$/.test(text)
     ? undefined

@@ -11,10 +11,10 @@ import { patiently } from '../store.js'
 import { Comparison, type Difference } from './comparison.js'
 import { select, withDatabase } from './database.js'
 import { lsnOf } from './pgoutput.js'
-import { familyOf, type FollowedTable, type Position } from './position.js'
+import { familyOf, type FollowedTable, type Position, settingsAt } from './position.js'
 import { readShapes } from './shape.js'
 import { primaryOf } from './slot.js'
-import { beginSnapshot } from './table-rows.js'
+import { beginSnapshot, visibilityOf } from './table-rows.js'
 
 export interface Verdict {
   readonly table: string
@@ -43,7 +43,8 @@ export async function verifyTable(task: Task, sqlName: string, listener: VerifyL
   for (let attempt = 1; ; attempt++) {
     listener.onStep(() => 'waiting for its copy to finish')
     const position = await untilPosition(task, sqlName, (family) => !isBeingCopied(family))
-    const verdict = await compare(task, position, familyIn(position, sqlName), listener).catch((error: unknown) => {
+    const own = { ...task, settings: settingsAt(task.settings, position) }
+    const verdict = await compare(own, position, familyIn(position, sqlName), listener).catch((error: unknown) => {
       if (attempt >= 3 || !(error instanceof Error) || error.constructor !== Error || task.signal.aborted) throw error
     })
     if (verdict !== undefined) return verdict
@@ -131,13 +132,4 @@ async function compare(
   } finally {
     await comparison?.close()
   }
-}
-
-/** The text has the lowest running id, the first that hadn't ended, and those that ran. Records' ids have 32 bits. */
-function visibilityOf(snapshot: string): (transactionId: number) => boolean {
-  const short = (text: string): number => Number(BigInt.asUintN(32, BigInt(text)))
-  const [, end = '', list = ''] = snapshot.split(':')
-  const running = new Set(list === '' ? [] : list.split(',').map(short))
-  const first = short(end)
-  return (id) => ((id - first) | 0) < 0 && !running.has(id)
 }
