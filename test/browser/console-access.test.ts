@@ -6,6 +6,7 @@ import { expect } from 'chai'
 import { type Broker, startBroker } from '#src/index.js'
 import { addUser, root, rootEntry, topicAcl } from '../support/access-fixture.js'
 import { HttpClient } from '../support/http-client.js'
+import { until } from '../support/until.js'
 import { chromiumPath } from './chromium.js'
 import { ConsoleRoom, smallBroker } from './console-room.js'
 
@@ -81,7 +82,7 @@ describe('access in the console', () => {
     expect(await shop.problem('GET /v1/topics')).to.contain('401')
     await click(`Delete ${name}`)
     await submit()
-    await room.see(`The ACLs of ${name} remain`)
+    await until(async () => !JSON.stringify(await admin.ok('GET /v1/acls')).includes(`User:${name}`))
   })
 
   it('sets a quota on a phone, and changes only the edited limits', async () => {

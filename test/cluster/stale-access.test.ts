@@ -3,6 +3,7 @@
  * Runs on: the test process, with three brokers in it.
  */
 import { expect } from 'chai'
+import { createToken } from '#src/broker/gateway/token-hashing.js'
 import { connect } from '#src/index.js'
 import { addUser, root, rootEntry, topicAcl } from '../support/access-fixture.js'
 import { TestCluster, until } from '../support/cluster-fixture.js'
@@ -10,6 +11,7 @@ import { failureOf, GrpcClient } from '../support/grpc-client.js'
 import { HttpClient } from '../support/http-client.js'
 import { JsonSocket } from '../support/json-socket.js'
 import { KafkaClient } from '../support/kafka-client.js'
+import { scram } from '../support/scram-client.js'
 
 describe('a broker that has been cut off for maxAccessAgeMs', () => {
   let cluster: TestCluster
@@ -20,7 +22,9 @@ describe('a broker that has been cut off for maxAccessAgeMs', () => {
   })
 
   it('refuses all but the admins of its tokens file, and recovers by itself', async () => {
-    const config = { grpcPort: 0, tokenEntries: rootEntry, maxAccessAgeMs: 5000 }
+    const scraper = createToken()
+    const tokenEntries = `${rootEntry}- {name: scraper, roles: [metrics], tokenHash: "sha256:${scraper.tokenHash}"}\n`
+    const config = { grpcPort: 0, tokenEntries, maxAccessAgeMs: 5000 }
     cluster = await TestCluster.start({ failover: true, kafka: true, config })
     const http = (token: string, id = 0) => new HttpClient(cluster.broker(id).port, token)
     await until(async () => (await http(root.token).send('POST /v1/topics', { name: 'own', replicationFactor: 1 })).ok)
@@ -29,10 +33,15 @@ describe('a broker that has been cut off for maxAccessAgeMs', () => {
     const { port, grpcAddress, kafkaAddress, member } = cluster.broker(id)
     const admin = http(root.token, id)
     const [{ token }, revoked] = [await addUser(admin, 'kept'), await addUser(admin, 'revoked')]
+    const password = 'a long password'
+    await admin.ok('POST /v1/users', { name: 'typist' })
+    await admin.ok('PUT /v1/users/typist/password', { password })
     await admin.ok('POST /v1/acls', { acls: [topicAcl('kept', 'own')] })
     await admin.ok('POST /v1/topics/own/records', 'apple')
     const metric = async () =>
-      /^streambus_cluster_access_stale (\d)/m.exec(await (await admin.send('GET /metrics')).text())![1]
+      /^streambus_cluster_access_stale (\d)/m.exec(
+        await (await http(scraper.token, id).send('GET /metrics')).text(),
+      )![1]
     expect(await metric()).to.equal('0')
 
     const socket = await JsonSocket.open(`127.0.0.1:${port}`)
@@ -47,6 +56,13 @@ describe('a broker that has been cut off for maxAccessAgeMs', () => {
     const call = grpc.open('Subscribe', { topic: 'own' })
     const ended = failureOf(call.finish())
     expect((await kafka.login(token)).errorCode).to.equal(0)
+    const logins = [
+      (client: KafkaClient) => scram(client, 256, 'kept', token),
+      (client: KafkaClient) => scram(client, 512, 'typist', password),
+    ]
+    const byScram = await Promise.all(logins.map(() => KafkaClient.connect(kafkaAddress)))
+    opened.push(...byScram)
+    for (const [index, logIn] of logins.entries()) expect(await logIn(byScram[index]!)).to.equal(0)
     await Promise.all([events.sees('apple'), until(() => call.records.length > 0)])
 
     member!.peers.disturb([{ brokers: [0, 1, 2], direction: 'both', untilMs: Date.now() + 120_000 }])
@@ -57,6 +73,7 @@ describe('a broker that has been cut off for maxAccessAgeMs', () => {
       events.sees('maxAccessAgeMs'),
       until(() => JSON.stringify(socket.pushes).includes('NO_MAJORITY')),
       kafka.closed,
+      ...byScram.map(({ closed }) => closed),
     ])
     expect(await ended).to.include({ name: 'NO_MAJORITY', status: 14 })
     for (const one of [token, revoked.token]) {
@@ -68,11 +85,12 @@ describe('a broker that has been cut off for maxAccessAgeMs', () => {
       (error: unknown) => error,
     )
     expect(refusal).to.include({ retriable: true })
-    const later = await KafkaClient.connect(kafkaAddress)
-    opened.push(later)
-    expect(await Promise.race([later.login(token).catch(() => 'closed'), later.closed.then(() => 'closed')])).to.equal(
-      'closed',
-    )
+    for (const logIn of [(client: KafkaClient) => client.login(token), ...logins]) {
+      const later = await KafkaClient.connect(kafkaAddress)
+      opened.push(later)
+      const closed = later.closed.then(() => 'closed')
+      expect(await Promise.race([logIn(later).catch(() => closed), closed])).to.equal('closed')
+    }
     expect([await metric(), (await admin.send('GET /v1/topics/own')).status]).to.eql(['1', 200])
     const second = Object.assign(new GrpcClient(grpcAddress), { headers: grpc.headers })
     opened.push(second)
@@ -80,8 +98,7 @@ describe('a broker that has been cut off for maxAccessAgeMs', () => {
     expect(await (await admin.send('GET /metrics')).text()).not.to.match(
       /^streambus_authentication_failures_total.* [1-9]/m,
     )
-    // It gets past the login, and lacks only the right.
-    expect((await http(token, id).send('GET /metrics')).status).to.equal(403)
+    expect((await http(revoked.token, id).send('GET /metrics')).status).to.equal(503)
     expect(cluster.logs(id).join()).to.include('no contact with the metadata for 5s')
 
     member!.peers.disturb([])

@@ -113,7 +113,6 @@ describe('packages/streambus-client', () => {
     readonly version: string
     readonly license: string
     readonly engines: { readonly node: string }
-    readonly dependencies: Readonly<Record<string, string>>
     readonly peerDependencies: Readonly<Record<string, string>>
     readonly peerDependenciesMeta: Readonly<Record<string, { readonly optional?: boolean }>>
   }
@@ -125,8 +124,8 @@ describe('packages/streambus-client', () => {
     expect({ version, license, engines }).to.deep.equal({ version: ours, license: ourLicense, engines: ourEngines })
   })
 
-  it('depends on ws alone, in the version that is tested here', () => {
-    expect(client.dependencies).to.deep.equal({ ws: manifest.dependencies['ws'] })
+  it('depends on no package, because it contains ws', () => {
+    expect(client).not.to.have.property('dependencies')
   })
 
   it('may use optional packages whose tested version is in their range', () => {

@@ -181,7 +181,6 @@ export const limitTable: Readonly<Record<string, readonly LimitRow[]>> = {
     {
       what: 'Time without contact with the metadata, for users and ACLs',
       setting: 'maxAccessAgeMs',
-      limit: 'none',
       effect: 'The broker refuses all but the admins of its tokens file with `NO_MAJORITY`, until it has caught up.',
       test: 'cluster/stale-access.test.ts > refuses all but the admins of its tokens file',
     },

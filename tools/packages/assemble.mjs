@@ -10,7 +10,7 @@ import { emitDeclarations, rollUp } from './declarations.mjs'
 import { packages } from './package-list.mjs'
 
 /** These files lose their white space and the names of local variables, a third of their size. */
-const compacted = ['index.js', 'browser.js', 'flow.js', 'schemas.js']
+const compacted = ['index.js', 'browser.js', 'flow.js', 'schemas.js', 'ws.js']
 /** esbuild renames nothing in a scope that has a direct eval. So functions and classes keep their names in traces. */
 const namesStay = 'eval("");'
 

@@ -4,8 +4,8 @@
  */
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
-import { cpSync, existsSync, lstatSync, mkdirSync, readdirSync, symlinkSync } from 'node:fs'
-import { join } from 'node:path'
+import { cpSync, existsSync, lstatSync, mkdirSync, readdirSync, readFileSync, symlinkSync } from 'node:fs'
+import { delimiter, join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { root } from '../prepare.mjs'
 import { run, SampleProject, start } from './sample-project.mjs'
@@ -17,11 +17,14 @@ const env = Object.fromEntries(
   Object.entries(process.env).filter(([name]) => !/^npm_(?!config_(registry|cache)$)/.test(name)),
 )
 const quiet = ['--no-audit', '--no-fund', '--loglevel=error', '--prefer-offline']
+const allowGit = '--allow-git=all'
+/** npm 12 doesn't run on Node.js 20. */
+const newest = ['npm@12.2.3', `node-${process.platform}-${process.arch}@26.15.1`]
 
 /** @type {(around: Around) => Promise<void>} */
 export async function checkGitLocal({ folder }) {
   const project = new SampleProject(folder, 'git-local')
-  npm(['install', gitUrl(folder)], project.folder)
+  npm(['install', allowGit, gitUrl(folder)], project.folder)
   await useInstalled(project)
 }
 
@@ -29,7 +32,7 @@ export async function checkGitLocal({ folder }) {
 export async function checkGitGlobal({ folder }) {
   const project = new SampleProject(folder, 'git-global')
   const prefix = join(folder, 'git-prefix')
-  npm(['install', '--global', '--prefix', prefix, gitUrl(folder)], project.folder)
+  npm(['install', '--global', allowGit, '--prefix', prefix, gitUrl(folder)], project.folder)
   assert(lstatSync(join(prefix, 'lib/node_modules/streambus')).isDirectory(), 'the global package is a link')
   await sendAndRead(join(prefix, 'bin/streambus'), project.folder)
 }
@@ -41,7 +44,10 @@ export async function checkGitNpx({ folder }) {
   const cache = join(folder, 'npx-cache')
   mkdirSync(cache)
   symlinkSync(join(npm(['config', 'get', 'cache'], folder).trim(), '_cacache'), join(cache, '_cacache'))
-  assert.match(npm(['exec', '--yes', '--cache', cache, '--', gitUrl(folder), '--version'], project.folder), /^\d+\.\d+/)
+  assert.match(
+    npm(['exec', '--yes', allowGit, '--cache', cache, '--', gitUrl(folder), '--version'], project.folder),
+    /^\d+\.\d+/,
+  )
   const [installed] = readdirSync(join(cache, '_npx'))
   await sendAndRead(join(cache, '_npx', installed, 'node_modules/.bin/streambus'), project.folder)
 }
@@ -53,6 +59,28 @@ export async function checkPlainPack({ folder }) {
   const tarball = npm(['pack'], clone).trim().split('\n').at(-1)
   const project = new SampleProject(folder, 'plain-pack')
   npm(['install', join(clone, tarball)], project.folder)
+  await useInstalled(project)
+}
+
+/**
+ * The manual's commands for a project and its CI, which must give no warning about scripts.
+ * @type {(around: Around) => Promise<void>}
+ */
+export async function checkNewestNpm({ folder }) {
+  const tools = new SampleProject(folder, 'newest')
+  npm(['install', '--ignore-scripts', ...newest], tools.folder)
+  const PATH = [join(tools.folder, 'node_modules/.bin'), env.PATH].join(delimiter)
+  const clone = join(folder, 'newest-clone')
+  run('git', ['clone', '--quiet', repository(folder), clone])
+  const options = { env: { ...env, PATH, CLONE: clone, npm_config_prefer_offline: 'true' }, timeout: 600_000 }
+  assert.match(run('npm', ['--version'], options), /^12\./)
+  run('npm', ['run', 'pack'], { ...options, cwd: clone })
+  const project = new SampleProject(folder, 'newest-project')
+  const [, commands] = /```sh\n(mkdir -p vendor[^`]*)```/.exec(
+    readFileSync(join(root, 'docs/operating/install.md'), 'utf8'),
+  )
+  const printed = run('sh', ['-ec', `exec 2>&1\n${commands}npm ci`], { ...options, cwd: project.folder })
+  assert.doesNotMatch(printed, /scripts/i)
   await useInstalled(project)
 }
 

@@ -9,14 +9,21 @@ import { join } from 'node:path'
 import { buildSync, transformSync } from 'esbuild'
 import { prepare, root } from '../prepare.mjs'
 import { checkBrowserBundle } from './check-browser-bundle.mjs'
-import { checkGitGlobal, checkGitLocal, checkGitNpx, checkPlainPack, checkUnbuilt } from './check-installs.mjs'
+import {
+  checkGitGlobal,
+  checkGitLocal,
+  checkGitNpx,
+  checkNewestNpm,
+  checkPlainPack,
+  checkUnbuilt,
+} from './check-installs.mjs'
 import { compileForBrowsers, compileForNode } from './check-types.mjs'
 import { lintTarball } from './lint-tarball.mjs'
 import { pack, packOne, sha256Of, tarballLine } from './pack.mjs'
 import { packages } from './package-list.mjs'
 import { run, SampleProject, start, withFolder } from './sample-project.mjs'
 
-/** Of streambus-client unpacked, without what it depends on, and without browser.min.js. */
+/** Of streambus-client unpacked, without its copy of ws, and without browser.min.js. */
 const maxClientBytes = 1_000_000
 /** Of browser.min.js, which is a second copy of the client for browsers. */
 const maxWholeBundleBytes = 250_000
@@ -30,6 +37,7 @@ const checks = {
   subpaths: checkSubpaths,
   readme: checkReadme,
   browser: checkBrowser,
+  bundles: checkBundlers,
   broker: checkBroker,
   types: checkTypes,
   require: checkRequire,
@@ -38,11 +46,12 @@ const checks = {
   'git-global': checkGitGlobal,
   'git-npx': checkGitNpx,
   'plain-pack': checkPlainPack,
+  'npm-12': checkNewestNpm,
   unbuilt: checkUnbuilt,
 }
 
 /** These build from the sources and need no tarball. A full run gives them to a second process. */
-const fromGit = ['git', 'git-global', 'git-npx']
+const fromGit = ['git', 'git-global', 'git-npx', 'npm-12']
 
 /** Both tarballs, and a project that has each installed. */
 class Surroundings {
@@ -74,9 +83,10 @@ async function checkLint({ tarballs }) {
 }
 
 function checkSize({ tarballs }) {
-  const wholeBytes = statSync(join(root, 'packages/streambus-client/dist/browser.min.js')).size
+  const sizeOf = (name) => statSync(join(root, 'packages/streambus-client/dist', name)).size
+  const wholeBytes = sizeOf('browser.min.js')
   expect(wholeBytes < maxWholeBundleBytes, `browser.min.js is ${wholeBytes} bytes; at most ${maxWholeBundleBytes}`)
-  const unpackedBytes = tarballs['streambus-client'].unpackedBytes - wholeBytes
+  const unpackedBytes = tarballs['streambus-client'].unpackedBytes - wholeBytes - sizeOf('ws.js')
   expect(unpackedBytes < maxClientBytes, `streambus-client is ${unpackedBytes} bytes; at most ${maxClientBytes}`)
   for (const { name, files } of Object.values(tarballs)) {
     for (const needed of ['LICENSE', 'NOTICE', 'README.md']) {
@@ -150,6 +160,25 @@ async function checkBrowser(around) {
   const client = around.project('streambus-client')
   client.addSample('./samples/client.mjs')
   await withBroker(around, (server) => checkBrowserBundle(client, server))
+}
+
+/**
+ * @param {Surroundings} around
+ * @returns {Promise<void>}
+ */
+async function checkBundlers(around) {
+  prepare(['build'])
+  const { bundlers, checkBundles } = await import('../../build/tools/packages/check-bundles.js')
+  for (const { name } of packages) {
+    const project = new SampleProject(around.folder, `bundled-${name}`)
+    project.install(around.tarballs[name].file, ...bundlers)
+    for (const [sample, file] of Object.entries({ 'bundled.ts': 'bundled.js', 'bundled-flow.ts': 'node.js' })) {
+      const source = readFileSync(new URL(`./samples/${sample}`, import.meta.url), 'utf8')
+      project.write(file, transformSync(source.replaceAll("'streambus-client", `'${name}`), { loader: 'ts' }).code)
+    }
+    const { folder } = project
+    await withBroker(around, (server) => checkBundles({ folder, outPrefix: `${folder}-by`, server }))
+  }
 }
 
 /** A broker of the installed package in a process of its own. */

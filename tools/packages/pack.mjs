@@ -3,7 +3,8 @@
  */
 import { spawnSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
-import { mkdirSync, readFileSync, statSync } from 'node:fs'
+import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { buildDist } from '../build.mjs'
@@ -16,6 +17,7 @@ export const releaseFolder = join(root, 'release')
 /**
  * @typedef {{ name: string, file: string, sizeBytes: number, unpackedBytes: number, files: string[], sha256: string }}
  *   Tarball `file` is an absolute path
+ * @typedef {{ filename: string, unpackedSize: number, files: { path: string }[] }} PackReport
  */
 
 /**
@@ -38,10 +40,7 @@ export async function pack(folder) {
 
 /** @returns {Tarball} */
 export function packOne({ name, folder }, destination) {
-  const args = ['pack', `./${folder}`, '--json', '--ignore-scripts', '--pack-destination', destination]
-  const { status, stdout, stderr } = spawnSync('npm', args, { cwd: root, encoding: 'utf8', maxBuffer: 2 ** 26 })
-  if (status !== 0) throw new Error(`npm pack of ${name} failed:\n${stderr}`)
-  const [report] = JSON.parse(stdout)
+  const report = packWithoutScripts(join(root, folder), destination)
   const file = join(destination, report.filename)
   return {
     name,
@@ -51,6 +50,31 @@ export function packOne({ name, folder }, destination) {
     files: report.files.map(({ path }) => path),
     sha256: sha256Of(file),
   }
+}
+
+/**
+ * The scripts serve only a clone, and npm would warn users of `prepare`.
+ * @type {(folder: string, destination: string) => PackReport}
+ */
+function packWithoutScripts(folder, destination) {
+  const copy = mkdtempSync(join(tmpdir(), 'streambus-pack-'))
+  try {
+    for (const { path } of npmPack(folder, '--dry-run').files) cpSync(join(folder, path), join(copy, path))
+    const { scripts: _, '//': _note, ...manifest } = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'))
+    writeFileSync(join(copy, 'package.json'), `${JSON.stringify(manifest, null, 2)}\n`)
+    return npmPack(copy, '--pack-destination', destination)
+  } finally {
+    rmSync(copy, { recursive: true, force: true })
+  }
+}
+
+/** @type {(folder: string, ...options: string[]) => PackReport} */
+function npmPack(folder, ...options) {
+  const args = ['pack', folder, '--json', '--ignore-scripts', ...options]
+  const { status, stdout, stderr } = spawnSync('npm', args, { cwd: root, encoding: 'utf8', maxBuffer: 2 ** 26 })
+  if (status !== 0) throw new Error(`npm pack of ${folder} failed:\n${stderr}`)
+  // npm 12 prints an object by name, and earlier versions print a list.
+  return Object.values(JSON.parse(stdout))[0]
 }
 
 export function sha256Of(file) {

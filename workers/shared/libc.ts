@@ -23,7 +23,7 @@ export interface LibcFunction {
 /** Tests also run this file on the main thread, which has no worker data. */
 const lock = new TerminationLock((workerData as LockData | null)?.terminationLock)
 
-/** Returns undefined without Linux, glibc or koffi, and in a worker that is about to be terminated. */
+/** Returns undefined without Linux, koffi or the function, and in a worker that is about to be terminated. */
 export function libcFunction(signature: string): LibcFunction | undefined {
   if (process.platform !== 'linux') return undefined
   try {
@@ -34,4 +34,9 @@ export function libcFunction(signature: string): LibcFunction | undefined {
   } catch {
     return undefined
   }
+}
+
+/** For code that is tested only with glibc. musl also loads as `libc.so.6`, but it lacks glibc's own functions. */
+export function glibcFunction(signature: string): LibcFunction | undefined {
+  return libcFunction('size_t gnu_get_libc_version()') && libcFunction(signature)
 }

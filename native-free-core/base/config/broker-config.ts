@@ -87,9 +87,10 @@ export const brokerConfigTable = {
     + 'their disks or networks pause for longer.'),
   replaceAfterMs: integerRow(600_000, 1000, 365 * dayMs, 'ms',
     'When a broker has been down for this long, other brokers take over its copies.', whileRunning),
-  maxAccessAgeMs: integerRow(0, 0, 365 * dayMs, 'ms',
-    'Within this time of losing contact with the cluster\'s metadata, the broker refuses all clients but the admins of '
-    + 'its tokens file, because it may miss revocations. 0 never does. Less than 8 s can take up to 8 s.',
+  maxAccessAgeMs: integerRow(900_000, 0, 365 * dayMs, 'ms',
+    'Within this time of losing contact with the cluster\'s metadata, a broker with logins refuses all clients '
+    + 'but the admins of its tokens file, because it may miss revocations. 0 never does. '
+    + 'Less than 8 s can take up to 8 s.',
     whileRunning),
   balanceByLoad: booleanRow(false,
     'Move partitions to even out the bytes on disk and the leaders\' traffic. Set it for the whole cluster; see '

@@ -2,6 +2,7 @@
  * Serves the documents of DescribeRows and ChangeRows, which any client may have written. Loaded at its first use.
  * Runs on: main. Touches: the metadata through RowAdmin, the peers.
  */
+import { inCommands } from '#core/cluster/metadata/row-commands.js'
 import type { UserPassword, UserToken } from '#core/cluster/metadata/rows.js'
 import { check } from '../validation/fields.js'
 import { invalid } from '../validation/problem.js'
@@ -61,9 +62,25 @@ export class RowService {
     const tokens: IssuedToken[] = []
     const edits: RowEdit[] = []
     for (const edit of requested) edits.push(await this.hashed(edit, tokens))
-    const changed = await rowAdmin.change(caller, edits, 'ChangeRows')
+    const changed = await rowAdmin.change(caller, this.withRights(edits), 'ChangeRows')
     const warnings = warningsOf(context, requested, caller.principal)
     return { changed, tokens, warnings, unconfirmed: await unconfirmedBrokers(context, caller.principal) }
+  }
+
+  /**
+   * Deletes a user's rights with it, as many as fit into one command, so that no later user of that name inherits them.
+   * A name that can still log in keeps them. A longer list of changes is applied as it is.
+   */
+  private withRights(edits: readonly RowEdit[]): readonly RowEdit[] {
+    const [edit] = edits
+    if (edits.length > 1 || edit?.table !== 'users' || edit.action !== 'delete') return edits
+    const { authenticator, cluster } = this.services.context
+    const { rows } = cluster.image()
+    const { name } = edit.row
+    if (rows.users.get(name) === undefined || name.includes(':') || authenticator.fileEntriesOf(name).length > 0)
+      return edits
+    const rights = rows.aclsOf(`User:${name}`).filter(({ permission }) => permission === 'allow')
+    return inCommands([edit, ...rights.map((row) => ({ table: 'acls', action: 'delete', row }) as const)])[0]!.changes
   }
 
   /** Adds a new token to `issued`. */

@@ -37,10 +37,11 @@ export class Authenticator {
   provider: IdentityProvider | undefined
   /** Whether the rows may be too old. Then only the admins of the tokens file are served. */
   isStale = (): boolean => false
-  /** Ignores `isStale`. Only for the metrics, which must be able to report it. */
-  readonly lastKnown = {
-    atOpening: (certificateName: string | undefined): Principal => this.byCertificate(certificateName),
-    authenticate: (token: string): Principal => this.byToken(token),
+  /** The metrics must be able to report `isStale`, so they trust every entry of the tokens file. */
+  readonly forMetrics = {
+    atOpening: (certificateName: string | undefined): Principal =>
+      this.inFileOrTrusted(this.byCertificate(certificateName)),
+    authenticate: (token: string): Principal => this.inFileOrTrusted(this.byToken(token)),
   }
   private table: TokenTable | undefined
   private readonly nowMs: () => number
@@ -208,6 +209,10 @@ export class Authenticator {
   private trusted(principal: Principal): Principal {
     if (this.distrusts(principal)) throw staleAccessError()
     return principal
+  }
+
+  private inFileOrTrusted(principal: Principal): Principal {
+    return this.table?.byCredential(principal.credential) === undefined ? this.trusted(principal) : principal
   }
 
   private isValid(principal: Principal): boolean {

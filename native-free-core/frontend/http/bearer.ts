@@ -31,7 +31,7 @@ export function prepareBearer(authenticator: Authenticator, exchange: Exchange):
 
 /** Returns `nobody` if the request names no one. Throws what the authenticator throws. */
 export function bearerOf(
-  authenticator: Authenticator['lastKnown'],
+  authenticator: Authenticator['forMetrics'],
   header: string,
   certificateName: string | undefined,
 ): Principal {

@@ -1,7 +1,7 @@
 /**
  * Enforces `maxAccessAgeMs`: notes when this broker last had all committed users and ACLs, and publishes in the leader
  * table when that is too long ago.
- * Runs on: main. Touches: the metadata's leader, about once a second while the setting is on.
+ * Runs on: main. Touches: the metadata's leader, about once a second on a broker with logins.
  *
  * It asks the leader, because a broker without a vote keeps believing in one that has lost its majority.
  */
@@ -15,6 +15,8 @@ export interface AccessAgeOptions {
   readonly config: Pick<BrokerConfig, 'brokerId' | 'electionTimeoutMs' | 'maxAccessAgeMs'>
   readonly log: Pick<ControlOptions['log'], 'info' | 'warn'>
   readonly leaders: LeaderTable
+  /** Without logins, nothing can be revoked. */
+  readonly hasLogins: boolean
   /** Whether this broker follows a leader of the metadata, as far as it knows. */
   isCaughtUp(): boolean
   /** Rejects unless a leader answers. */
@@ -53,9 +55,19 @@ export class AccessAgeMonitor {
     if (nowMs - this.reviewedMs > pauseMs) this.awakeMs = nowMs + noticingTimeouts * config.electionTimeoutMs
     this.reviewedMs = nowMs
     // While the setting is off, a rough time is enough to keep the clients when it is turned on.
-    if (isCaughtUp() && config.maxAccessAgeMs === 0) this.contactMs = nowMs
+    if (isCaughtUp() && !this.isOn) this.contactMs = nowMs
     else if (isCaughtUp() && !this.isAsking && nowMs >= this.awakeMs) void this.ask(nowMs)
     this.publish()
+  }
+
+  /** Call it when this broker has applied a change that it proposed at that time, and so all earlier ones. */
+  noteContact(proposedMs: number): void {
+    this.contactMs = Math.max(this.contactMs, proposedMs)
+    this.publish()
+  }
+
+  private get isOn(): boolean {
+    return this.options.hasLogins && this.options.config.maxAccessAgeMs > 0
   }
 
   private async ask(askedMs: number): Promise<void> {
@@ -69,8 +81,7 @@ export class AccessAgeMonitor {
     // While the metadata keeps changing, this broker may never have the very last entry.
     const held = [answer, this.last].find((one) => one !== undefined && own.lastIndex >= one.commitIndex)
     this.last = answer
-    this.contactMs = Math.max(this.contactMs, held?.askedMs ?? this.contactMs)
-    this.publish()
+    if (held !== undefined) this.noteContact(held.askedMs)
   }
 
   private publish(): void {
@@ -78,7 +89,7 @@ export class AccessAgeMonitor {
     // The setting is a deadline, so the time that it takes to notice comes off it.
     const marginMs = reviewMs + noticingTimeouts * config.electionTimeoutMs
     const limitMs = Math.max(minAgeMs, config.maxAccessAgeMs - marginMs)
-    const isStale = config.maxAccessAgeMs > 0 && this.reviewedMs - this.contactMs > limitMs
+    const isStale = this.isOn && this.reviewedMs - this.contactMs > limitMs
     if (isStale !== leaders.isAccessStale) leaders.setAccessStale(isStale)
     // Every start is without contact for a moment, which needs no warning.
     const shouldWarn = isStale && this.reviewedMs - this.startedMs > limitMs

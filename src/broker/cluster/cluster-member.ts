@@ -16,6 +16,7 @@ import { isQuorumProgress, type QuorumProgress } from '#core/cluster/quorum/quor
 import type { MetadataHandle } from '../threads/metadata-handle.js'
 import type { MetadataProxy } from '../threads/metadata-proxy.js'
 import type { FleetCluster, WorkerFleet } from '../threads/worker-fleet.js'
+import { exposureOf } from '../gateway/front-end-rule.js'
 import type { TlsMaterial } from '../gateway/transport.js'
 import { shardCountFor } from './cluster-config.js'
 import { ClusterControl } from './cluster-control.js'
@@ -63,6 +64,7 @@ export class ClusterMember {
   private metadata: MetadataProxy | undefined
   private startedControl: ClusterControl | undefined
   private monitor: CutOffMonitor | undefined
+  private accessAge: AccessAgeMonitor | undefined
   private fleet: WorkerFleet | undefined
   private failure: StreamBusError | undefined
   private interrupt: ((error: StreamBusError) => void) | undefined
@@ -275,8 +277,9 @@ export class ClusterMember {
     this.monitor = new CutOffMonitor({ config, log, peers, control: this.control, image: () => metadata.image, voters })
     this.control.onReport(() => this.noteProgress())
     const quorum = { isCaughtUp: () => this.quorum.status.isCaughtUp, describeQuorum: () => this.describeQuorum() }
-    const accessAge = new AccessAgeMonitor({ config, log, leaders: this.control.leaders, ...quorum }, performance.now())
-    this.control.onReport(() => accessAge.review(performance.now()))
+    const access = { config, log, leaders: this.control.leaders, hasLogins: exposureOf(config).hasTokens }
+    this.accessAge = new AccessAgeMonitor({ ...access, ...quorum }, performance.now())
+    this.control.onReport(() => this.accessAge!.review(performance.now()))
     peers.handle('applied', (version) => this.whenApplied(Number(version)))
     peers.handle('describeQuorum', () => metadata.describeQuorum())
     peers.handle('leaving', (_message, from) => void this.leaving.add(from))
@@ -295,7 +298,9 @@ export class ClusterMember {
   private async register(): Promise<void> {
     const { clearedVersion } = this
     const registration = registrationOf(this.membership.identity)
+    const proposedMs = performance.now()
     const renewed = await this.metadata!.propose({ type: 'renewBroker', version: 1, ...registration, clearedVersion })
+    this.accessAge!.noteContact(proposedMs)
     if (!this.renewal.isRegistered) await this.spread(renewed.version)
   }
 

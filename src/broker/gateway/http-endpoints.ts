@@ -143,7 +143,7 @@ function metricsAnswer(request: HttpRequest, sources: HttpSources): HttpAnswer {
 
 /** Throws AUTHENTICATION_REQUIRED, SASL_AUTHENTICATION_FAILED. */
 function principalOf({ path, authorization, certificateName }: HttpRequest, authenticator: Authenticator): Principal {
-  const principal = bearerOf(authenticator.lastKnown, authorization, certificateName)
+  const principal = bearerOf(authenticator.forMetrics, authorization, certificateName)
   if (principal !== nobody) return principal
   throw new StreamBusError('AUTHENTICATION_REQUIRED', `GET ${path} came without a token`, {
     remedy:

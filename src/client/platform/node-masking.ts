@@ -2,7 +2,7 @@
  * The native masking of WebSocket frames, from the optional package bufferutil.
  * Runs on: main thread of clients and of the broker. Touches: the module loader.
  */
-import { createRequire } from 'node:module'
+import { loadPackage } from './node-packages.js'
 
 export interface Masking {
   readonly mask: (source: Uint8Array, mask: Uint8Array, into: Uint8Array, at: number, lengthBytes: number) => void
@@ -14,7 +14,7 @@ let loaded: { readonly masking?: Masking } | undefined
 /** Returns undefined if the package is missing, which only costs speed. */
 export function loadMasking(): Masking | undefined {
   try {
-    loaded ??= { masking: createRequire(import.meta.url)('bufferutil') as Masking }
+    loaded ??= { masking: loadPackage('bufferutil') as Masking }
   } catch {
     loaded = {}
   }

@@ -5,14 +5,14 @@
  * These libraries free their output only when the event loop turns. None of them takes a limit, so the size is checked
  * first.
  */
-import { createRequire } from 'node:module'
 import * as zlib from 'node:zlib'
 import { type Codec, codecLoader, codecPackages } from '#core/storage/log/codec-table.js'
 import { codecNames } from '#core/storage/log/record-batch.js'
 import { maxUnpackedBytes } from '#core/storage/log/unpacked-size.js'
+import { loadPackage } from './node-packages.js'
 import type { PackerName, ReadyPacker } from './platform.js'
 
-const codecOf = codecLoader({ loadPackage: createRequire(import.meta.url), zlib, buffers: Buffer })
+const codecOf = codecLoader({ loadPackage, zlib, buffers: Buffer })
 const packers = new Map<PackerName, ReadyPacker | undefined>()
 
 export function nodePackerRemedy(name: PackerName): string {

@@ -3,10 +3,11 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
+import { brokerConfigRows } from '#core/base/config/broker-config.js'
 import { LeaderTable } from '#core/cluster/reports/leader-table.js'
 import { AccessAgeMonitor } from '#src/broker/cluster/access-age-monitor.js'
 
-function brokerWith(maxAccessAgeMs: number) {
+function brokerWith(maxAccessAgeMs: number, hasLogins = true) {
   const config = { brokerId: 0, electionTimeoutMs: 400, maxAccessAgeMs }
   const leaders = new LeaderTable()
   const quorum = { hasLeader: true, commitIndex: 7, lastIndex: 7 }
@@ -15,7 +16,7 @@ function brokerWith(maxAccessAgeMs: number) {
     return { ...quorum, members: [{ brokerId: 0, lastIndex: quorum.lastIndex }] } as never
   }
   const log = { info: () => undefined, warn: () => undefined }
-  const monitor = new AccessAgeMonitor({ config, log, leaders, isCaughtUp: () => true, describeQuorum }, 0)
+  const monitor = new AccessAgeMonitor({ config, log, leaders, hasLogins, isCaughtUp: () => true, describeQuorum }, 0)
   let nowMs = 0
   const isStaleAfter = async (seconds: number, stepMs = 1000): Promise<boolean> => {
     for (const untilMs = nowMs + seconds * 1000; nowMs < untilMs; ) {
@@ -24,11 +25,30 @@ function brokerWith(maxAccessAgeMs: number) {
     }
     return leaders.isAccessStale
   }
-  return { config, quorum, isStaleAfter }
+  return { config, quorum, monitor, isStaleAfter }
 }
 
 describe('the age of users and ACLs', () => {
-  it('has no limit by default, and one that is set later keeps the clients', async () => {
+  it('reaches the default limit within 15 minutes without contact, and never with contact', async () => {
+    const { quorum, isStaleAfter } = brokerWith(brokerConfigRows.maxAccessAgeMs.defaultValue)
+    expect(await isStaleAfter(3600)).to.equal(false)
+    quorum.hasLeader = false
+    expect([await isStaleAfter(890), await isStaleAfter(10)]).to.eql([false, true])
+  })
+
+  it('has no limit without logins', async () => {
+    const { quorum, isStaleAfter } = brokerWith(10_000, false)
+    quorum.hasLeader = false
+    expect([await isStaleAfter(0), await isStaleAfter(100)]).to.eql([false, false])
+  })
+
+  it("is renewed by the broker's registration, so that a start waits for nothing else", async () => {
+    const { monitor, isStaleAfter } = brokerWith(10_000)
+    monitor.noteContact(0)
+    expect(await isStaleAfter(0)).to.equal(false)
+  })
+
+  it('has no limit at 0, and one that is set later keeps the clients', async () => {
     const { config, quorum, isStaleAfter } = brokerWith(0)
     quorum.hasLeader = false
     expect([await isStaleAfter(0), await isStaleAfter(100)]).to.eql([false, false])

@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os'
 import { expect } from 'chai'
 import { EarlySync } from '#workers/shard/sockets/early-sync.js'
 import { SocketLoop } from '#workers/shard/sockets/socket-loop.js'
-import { libcFunction } from '#workers/shared/libc.js'
+import { glibcFunction } from '#workers/shared/libc.js'
 import { ended } from '#workers/shared/thread-port.js'
 
 const ignore = () => undefined
@@ -37,7 +37,7 @@ async function eventsOfTurn(path, hasProduceSockets = true) {
 }
 
 describe('an early sync', () => {
-  if (libcFunction('int aio_fsync(int, size_t)') === undefined) return
+  if (glibcFunction('int aio_fsync(int, size_t)') === undefined) return
   let folder
   beforeEach(() => {
     folder = mkdtempSync(`${tmpdir()}/streambus-early-sync-`)

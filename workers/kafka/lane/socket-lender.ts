@@ -6,7 +6,7 @@ import type { LoanEnd, SocketLoan } from '#core/threads/mailbox/socket-loans.js'
 import type { MainPort } from '../../shared/front-end/main-port.js'
 import type { LoanRest } from '../../shared/kafka-lane/loan-rest.js'
 import { type DuplicateDescriptor, loadDuplicateDescriptor } from '../../shared/duplicate-descriptor.js'
-import { libcFunction, type LibcFunction } from '../../shared/libc.js'
+import { glibcFunction, libcFunction, type LibcFunction } from '../../shared/libc.js'
 import type { KafkaThread } from '../kafka-thread.js'
 import { BusyWriters } from './busy-writers.js'
 import type { Loan } from './loan.js'
@@ -33,7 +33,7 @@ export class SocketLender {
     this.countsByShard = broker.router.proxies.map(() => 0)
     // The state of a TLS session can't leave its thread, and shards make no spans.
     if (broker.config.maxSocketsPerShard === 0 || broker.settings.tls || broker.router.tracer) return
-    this.shutdown = libcFunction('int shutdown(int, int)')
+    this.shutdown = glibcFunction('int shutdown(int, int)')
     this.poll = this.shutdown && libcFunction('int poll(void *, unsigned long, int)')
     this.duplicate = this.poll && loadDuplicateDescriptor()
   }

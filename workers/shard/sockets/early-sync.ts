@@ -7,7 +7,7 @@
  */
 import { closeSync, constants, openSync } from 'node:fs'
 import { storageErrorOf, systemErrno } from '../../shared/disk.js'
-import { libcFunction } from '../../shared/libc.js'
+import { glibcFunction, libcFunction } from '../../shared/libc.js'
 
 /** `struct aiocb` on x64 and arm64, in 32-bit words. */
 const Request = { fileAt: 0, notifyAt: 11, length: 42 } as const
@@ -18,7 +18,7 @@ const inProgress = 115
 
 export class EarlySync {
   /** libc has it from glibc 2.34 on. */
-  private readonly submit = libcFunction('int aio_fsync(int, size_t)')
+  private readonly submit = glibcFunction('int aio_fsync(int, size_t)')
   private readonly result = libcFunction('int aio_error(size_t)')
   private readonly suspend = libcFunction('int aio_suspend(void*, int, size_t)')
   private readonly giveWay = libcFunction('int sched_yield()')

@@ -81,7 +81,7 @@ export const userRoutes: readonly Route[] = [
     method: 'DELETE',
     path,
     summary: 'Delete a user',
-    description: 'Its connections end. Its ACLs and quotas stay.',
+    description: 'Its connections end, and the ACLs that allow it something are deleted. Its denials and quotas stay.',
     async handle(call) {
       const { name } = await userOf(call)
       await answerChange(call, [{ table: 'users', action: 'delete', row: { name } }])
