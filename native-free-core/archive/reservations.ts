@@ -4,6 +4,10 @@
  * Runs on: the archive worker. Touches: nothing.
  */
 import type { Catalog, CatalogTopic, PointHead, Reservation } from './catalog.js'
+import { longLeap } from './record-counts.js'
+
+/** A forced promotion can't know of the restores that its region hasn't confirmed, so it leaps beyond several. */
+export const promotionLeap = 5 * longLeap
 
 /** For a topic that no point ever got, or a standby that never returns. */
 const maxAgeMs = 30 * 86_400_000
@@ -22,6 +26,15 @@ const keyOf = ({ lineage, ends, losses, promotion }: Reservation): string => [li
 export function missingFrom(known: readonly Reservation[] = [], wanted: readonly Reservation[] = []): Reservation[] {
   const keys = new Set(known.map(keyOf))
   return wanted.filter((one) => !keys.has(keyOf(one)))
+}
+
+/** Returns the names whose unconfirmed restores together leap as far as the other region's promotion would. */
+export function namesBeyondPromotion(unconfirmed: readonly Reservation[], wanted: readonly Reservation[]): string[] {
+  const earlierOf = byName(unconfirmed.filter(({ promotion }) => promotion === undefined))
+  // The earliest one has leapt too.
+  const isBeyond = ({ name, ends }: Reservation): boolean =>
+    earlierOf(name).some((one) => ends.some((end, at) => end - (one.ends[at] ?? end) + longLeap >= promotionLeap))
+  return wanted.filter(isBeyond).map(({ name }) => name)
 }
 
 export function unionOf(known: readonly Reservation[] = [], more: readonly Reservation[] = []): Reservation[] {

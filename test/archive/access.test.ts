@@ -182,21 +182,33 @@ describe('access on a standby', () => {
     await streambus(us, 'user create later')
   })
 
-  it("is left out with a warning if the standby has no logins, and a switch doesn't delete it", async () => {
-    const [secured, open] = await Promise.all([start('secured', 'open'), stage.start('open', peer('secured'))])
-    await populate(secured)
-    await secured.write('orders', 0, 3)
-    await secured.point()
+  it('closes a standby without logins, which goes on copying, and takes over only once it has them', async () => {
+    let [primary, open] = await Promise.all([stage.start('secured', peer('open')), stage.start('open', peer('secured'))])
+    await primary.admin.createTopic({ name: 'orders', configs: { 'key.index': 'latest' } })
+    await primary.write('orders', 0, 3, 0, (number) => ({ key: `key-${number}` }))
+    await primary.point()
     await open.manage('follow')
-    await catchUp(secured, open)
-    await open.problem(/asks for no login/)
-    expect(await open.read('orders')).to.deep.equal(numbered(0, 3))
-    const before = rowsOf(secured)
-    await open.manage('now')
-    await secured.manage('switch')
+    await catchUp(primary, open)
+    const paths = ['orders/records?from=earliest', 'orders/keys/key-1']
+    const statuses = () => Promise.all(paths.map(async (path) => (await open.stream('GET', path)).status))
+    await until('it serves records and keys', async () => String(await statuses()) === '200,200')
+
+    await primary.close()
+    primary = await start('secured', 'open')
+    await primary.write('orders', 3, 1, 0, () => ({ key: 'key-3' }))
+    await catchUp(primary, open)
+    await open.problem(/It serves no records/)
+    await until('it serves neither', async () => String(await statuses()) === '503,503')
+    const late = await stage.start('late', peer('secured'))
+    const refusals = [late.manage('follow'), open.manage('promote'), primary.manage('switch')].map(failureOf)
+    for (const refusal of await Promise.all(refusals)) expect(refusal).to.include('the primary asks for a login')
+
+    await Promise.all([open.close(), primary.close()])
+    renameSync(`${stage.folder}/secured-archive`, `${stage.folder}/gone`)
+    open = await start('open', 'secured')
+    expect(await open.read('orders')).to.deep.equal(numbered(0, 4))
+    await open.manage('promote')
     await becomesPrimary(open)
-    await catchUp(open, secured)
-    expect(rowsOf(secured)).to.deep.equal(before)
   })
 
   it('holds up a planned switch until the standby accepts every setting', async () => {

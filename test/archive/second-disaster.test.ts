@@ -93,18 +93,36 @@ describe('a second disaster', () => {
     renameSync(archiveOf('east'), archiveOf('lost'))
     await rebuilt.close()
     await promote(west)
-    expect([await west.read('orders'), await west.end('orders')]).to.deep.equal([numbered(0, 5), 5 + 2 * leap])
+    expect([await west.read('orders'), await west.end('orders')]).to.deep.equal([numbered(0, 5), 5 + 6 * leap])
   })
 
-  it('restores with a warning while the standby is down, which learns of the leap when it is promoted', async () => {
+  it('restores while the standby is down, which learns of the leap when it is promoted', async () => {
     const [east, west] = await pair()
     await west.close()
     await east.restore({ topics: ['orders'], replace: true, from: archiveOf('east') })
-    expect(east.logs.join()).to.include('the other region has not confirmed the new offsets of orders')
     await east.point()
     await east.close()
     const again = await stage.start('west', { peerArchiveUrl: archiveOf('east') })
     await promote(again)
-    expect(await again.end('orders')).to.equal(5 + 2 * leap)
+    expect(await again.end('orders')).to.equal(5 + 6 * leap)
+  })
+
+  it('promotes beyond restores that it has never heard of, and a restore that would go further waits', async () => {
+    const [east, west] = await pair()
+    await west.close()
+    const request = { topics: ['orders'], replace: true, from: archiveOf('east') }
+    for (let count = 0; count < 4; count++) {
+      await east.restore(request)
+      await east.write('orders', 5 + count, 1)
+      await east.point()
+    }
+    expect(await east.end('orders')).to.equal(9 + 4 * leap)
+    await east.manage('restore', request)
+    await east.problem(/has confirmed none of the last restores of orders/)
+    await east.close()
+    renameSync(archiveOf('east'), archiveOf('lost'))
+    const again = await stage.start('west', { peerArchiveUrl: archiveOf('east') })
+    await promote(again)
+    expect(await again.end('orders')).to.equal(5 + 5 * leap)
   })
 })

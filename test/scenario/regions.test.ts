@@ -7,7 +7,7 @@ import { expect } from 'chai'
 import { type ArchivedBroker, ArchiveStage, failureOf, numbered, tiered } from '../support/archive-fixture.js'
 import { until } from '../support/until.js'
 
-const leap = 1_000_000_000
+const leap = 5_000_000_000
 
 describe('two regions', () => {
   const stage = new ArchiveStage()

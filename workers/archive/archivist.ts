@@ -147,7 +147,7 @@ export class Archivist {
     const { peer } = this.regions
     const filling = regionOf(host.image()).role === 'standby' ? standby.outcome : this.restorer.outcome
     const round = roundReportOf(rounds, this.sweeper.last?.missing ?? [])
-    const others = [...this.failures.values(), ...this.damage.problems(), ...standby.accessProblems]
+    const others = [...this.failures.values(), ...this.damage.problems(), ...standby.problems]
     const problems = [...round.problems, ...others].slice(0, maxProblems)
     const fillProblems = filling?.problems.slice(0, maxProblems) ?? []
     const report: ArchiveReport = {

@@ -10,6 +10,7 @@ import type { RejoinPlan } from '#core/archive/archive-api.js'
 import { type Catalog, isArchived, isKept, type PointLink, refOf, type StoredCatalog } from '#core/archive/catalog.js'
 import { claimedTerm, claimsWrites, outranks, ownRegion, regionIdOf, regionIn } from '#core/archive/region-ranks.js'
 import { missingFrom } from '#core/archive/reservations.js'
+import type { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { overtaken, roleText } from '#core/cluster/metadata/archive-commands.js'
 import { type RegionImage, regionOf } from '#core/cluster/metadata/archive-image.js'
 import { hasRegistry } from '#core/cluster/metadata/internal-topics.js'
@@ -20,6 +21,7 @@ import type { ArchiveHost } from './host.js'
 import type { RoundOutcome } from './point-writer.js'
 import { listText, refusal, requireNoRestore, timeText } from './refusal.js'
 import type { Rounds } from './rounds.js'
+import { asksForLogin, wouldExpose } from './stored-tables.js'
 import { eachOf, within } from './tasks.js'
 import { planUnsent } from './unsent.js'
 
@@ -28,6 +30,11 @@ const silentIntervals = 6
 const [longestAwaitedMs, longestRoundMs] = [15_000, 5000]
 /** A primary that runs sees a promotion within a second, and needs one round to say that it has stopped. */
 const noticeMs = 5000
+
+function lackOfLogins(): StreamBusError {
+  const what = 'the primary asks for a login, but its standby would let everyone read its topics'
+  return refusal(what, "Set tokensFile on the standby's brokers, and restart them")
+}
 
 export class Regions {
   /** The other region's newest point, as last read. */
@@ -140,6 +147,7 @@ export class Regions {
     if (peer.archiveId === head.archiveId) {
       throw refusal('peerArchiveUrl is the archive of this cluster', "Set it to the other region's archiveUrl")
     }
+    if (wouldExpose(this.host, peer)) throw lackOfLogins()
     await this.become(revision, { role: 'standby', term: peer.region.term, peerId: regionIdOf(peer) })
     // A takeover of this archive learns the role from its newest point.
     await this.rounds.request({}).catch(() => undefined)
@@ -159,6 +167,7 @@ export class Regions {
       const remedy = '`streambus --server OTHER_REGION region status` says how to make it the standby'
       throw refusal('the other region does not follow this one', remedy)
     }
+    if (asksForLogin(head) && peer.tables !== undefined && !asksForLogin(peer)) throw lackOfLogins()
     if (isReady !== true)
       throw refusal('the standby has not finished its first copy', 'Try again when it has caught up')
     if (await this.isSilent(peer)) {
@@ -190,6 +199,7 @@ export class Regions {
         "Try again when it has caught up. It needs only the other region's archive for that, not its brokers",
       )
     }
+    if (region.isHidden === true) throw lackOfLogins()
     if (region.change === undefined) await this.become(revision, { ...region, change: 'promote' })
     return Math.max(followedMs ?? 0, region.staged.timeMs)
   }
@@ -246,7 +256,10 @@ export class Regions {
     const peer = await this.archives.at('peer').requireNewest('peerArchiveUrl')
     const [own, other] = [ownRegion(host.image()), regionIn(peer)]
     const isWrongWay = outranks(own, other) || (other.isEmpty === true && !own.isEmpty && !outranks(other, own))
-    if (other.role === 'primary' && !isWrongWay) return peer
+    if (other.role === 'primary' && !isWrongWay) {
+      if (wouldExpose(host, peer)) throw lackOfLogins()
+      return peer
+    }
     throw refusal(
       other.role === 'primary' ? 'it is the other region that has to give way' : 'the other region is not the primary',
       '`streambus region status` shows both roles, and the next step',

@@ -4,14 +4,14 @@
  */
 import type { PointHead, Reservation } from '#core/archive/catalog.js'
 import { claimsWrites, regionIdOf } from '#core/archive/region-ranks.js'
-import { missingFrom, withReservations } from '#core/archive/reservations.js'
+import { missingFrom, namesBeyondPromotion, withReservations } from '#core/archive/reservations.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { overtaken } from '#core/cluster/metadata/archive-commands.js'
 import type { Archives } from './archives.js'
 import { revisionOf } from './cluster-calls.js'
 import { remainingSilenceMs } from './fencing.js'
 import type { ArchiveHost } from './host.js'
-import { listText } from './refusal.js'
+import { listText, refusal } from './refusal.js'
 import type { Regions } from './regions.js'
 import type { Rounds } from './rounds.js'
 import { within } from './tasks.js'
@@ -34,18 +34,17 @@ export class Reserver {
     this.regions = regions
   }
 
-  /** Rejects unless this region's archive has them. */
+  /** Rejects unless this region's archive has them, and a promotion of the other region would leap beyond them. */
   async forRestore(reservations: readonly Reservation[]): Promise<void> {
     if (reservations.length === 0) return
-    const { host } = this
     const head = await this.publish(reservations)
     if (head.region.hasPeer !== true || head.region.isUnpaired === true) return
     if (await this.isCopied(reservations, regionIdOf(head))) return
-    const names = listText(reservations.map(({ name }) => name))
-    host.log(
-      'warn',
-      `archive: the other region has not confirmed the new offsets of ${names}. ` +
-        "If it is promoted before it has read this region's archive again, it may reuse them",
+    const names = namesBeyondPromotion(missingFrom(this.archives.peerReservations, head.reservations), reservations)
+    if (names.length === 0) return
+    throw refusal(
+      `the other region has confirmed none of the last restores of ${listText(names)}, and could reuse their offsets`,
+      'Start its brokers. If it is gone for good, remove peerArchiveUrl, and restart these brokers',
     )
   }
 

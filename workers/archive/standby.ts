@@ -17,7 +17,6 @@ import {
   userTopicsOf,
 } from '#core/archive/catalog.js'
 import { ownSettings } from '#core/archive/access-entries.js'
-import { longLeap } from '#core/archive/record-counts.js'
 import {
   claimedTerm,
   claimsWrites,
@@ -26,7 +25,7 @@ import {
   regionIn,
   startOverNameOf,
 } from '#core/archive/region-ranks.js'
-import { byName, missingFrom, unionOf } from '#core/archive/reservations.js'
+import { byName, missingFrom, promotionLeap, unionOf } from '#core/archive/reservations.js'
 import { isTiered } from '#core/base/config/topic-config.js'
 import { assert } from '#core/base/errors/assert.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
@@ -45,20 +44,18 @@ import type { Rounds } from './rounds.js'
 import { Staging } from './staging.js'
 import { logEnds, StandbyTopics } from './standby-topics.js'
 import { QueueRestore } from './stored-queues.js'
-import { copyTables, lacksLoginsFor } from './stored-tables.js'
+import { copyTables, hasLogins, wouldExpose } from './stored-tables.js'
 import { type FillOutcome, fillOnce, followStarts } from './topic-copies.js'
 import { followSchemas } from './stored-schemas.js'
 
 const noLogins: ArchiveProblem = {
   code: 'OTHER',
-  severity: 'warning',
-  what: 'The primary has users or ACLs, but this standby asks for no login, so everyone can read its topics.',
+  severity: 'error',
+  what: 'The primary asks for a login, but this standby does not. It serves no records, and cannot take over.',
   remedy: 'Set tokensFile on its brokers, and restart them.',
 }
 
 export class Standby {
-  /** Why it lacks users, ACLs, quotas or settings of the point that it has applied. */
-  accessProblems: readonly ArchiveProblem[] = []
   /** While the first copy or a promotion is under way, or filling fails. */
   outcome: FillOutcome | undefined
   /** The standby has everything that the primary had at this time. */
@@ -76,6 +73,8 @@ export class Standby {
   private first: { readonly catalog: StoredCatalog; isDone: boolean } | undefined
   /** The staged point that has been applied. */
   private appliedName = ''
+  /** Why it lacks users, ACLs, quotas or settings of the point that it has applied. */
+  private accessProblems: readonly ArchiveProblem[] = []
   private followedSchemas = ''
   /** A forced promotion leaps beyond these. The staged point may be from before their restores. */
   private reservations: readonly Reservation[] = []
@@ -90,6 +89,10 @@ export class Standby {
     this.reserver = new Reserver(host, archives, rounds, regions)
   }
 
+  get problems(): readonly ArchiveProblem[] {
+    return regionOf(this.host.image()).isHidden === true ? [noLogins, ...this.accessProblems] : this.accessProblems
+  }
+
   /** Returns whether to continue at once. */
   async step(): Promise<boolean> {
     const [region, revision] = [regionOf(this.host.image()), revisionOf(this.host)]
@@ -102,6 +105,7 @@ export class Standby {
     }
     const { peer } = this.regions
     if (region.change === 'promote') return this.promote(region, revision)
+    if (await this.reviewHiding(peer, region, revision)) return true
     const whole = peer && (await this.followedPoint(peer, region))
     const { staged } = region
     const isPending = staged !== undefined && staged.isOwn !== true && staged.name !== this.appliedName
@@ -135,14 +139,26 @@ export class Standby {
     return true
   }
 
+  /** A standby that lacks logins goes on copying, because the records matter more. Returns whether the plan changed. */
+  private async reviewHiding(peer: PointLink | undefined, region: RegionImage, revision: number): Promise<boolean> {
+    const { staged } = region
+    const isCopy = staged !== undefined && staged.isOwn !== true
+    const head = peer ?? (isCopy ? (await this.archives.at('staged').catalog(staged.name)).head : undefined)
+    const isHidden = (head !== undefined && wouldExpose(this.host, head)) || undefined
+    // Without a point to go by, only logins end the hiding.
+    if (isHidden === region.isHidden || (head === undefined && !hasLogins(this.host))) return false
+    await changePlan(this.host, revision, { region: { ...region, isHidden } })
+    return true
+  }
+
   /** After a planned switch, the other region would delete every setting that this one has refused. */
   private async requireAccessEntries(name: string, revision: number): Promise<void> {
     await this.followAccessEntries('staged', await this.archives.at('staged').catalog(name), revision, false)
-    if (this.accessProblems.every((problem) => problem === noLogins)) return
+    if (this.problems.length === 0) return
     const remedy =
       'Give both clusters the same release and configuration, or call the switch off with `streambus --server ' +
       'OTHER_REGION region promote --force`'
-    throw refusal('the planned switch would lose a setting that was not copied', remedy)
+    throw refusal('the planned switch would lose logins or a setting that were not copied', remedy)
   }
 
   /** The newest whole point, unless it is from before this region last was the primary. */
@@ -252,7 +268,7 @@ export class Standby {
       if (schemas !== this.followedSchemas)
         await followSchemas(this.host, this.archives.at(place).objects, head, isLossy === true)
       this.followedSchemas = schemas
-      this.accessProblems = lacksLoginsFor(this.host, head) ? [noLogins, ...refused] : refused
+      this.accessProblems = refused
     } catch (error) {
       if (StreamBusError.from(error).retriable || isLossy === false) throw error
       const problem = problemOf("This region's schemas, users, ACLs, quotas and settings are out of date", error)
@@ -281,7 +297,7 @@ export class Standby {
     return ({ name, lineage, partitions, losses }) => {
       const reserved = reservedOf(name)
       const endOf = (end: number, at: number): number =>
-        Math.max(end + leaps * longLeap, ...reserved.map(({ ends }) => (ends[at] ?? 0) + longLeap))
+        Math.max(end + leaps * promotionLeap, ...reserved.map(({ ends }) => (ends[at] ?? 0) + promotionLeap))
       const ends = partitions.map(({ end }, at) => endOf(end, at))
       const allLosses = Math.max(losses + leaps, ...reserved.map((one) => one.losses + 1))
       return { name, lineage, ends, losses: allLosses, timeMs, promotion }

@@ -27,14 +27,28 @@ function digestOf(table: RowTable<unknown>): string {
   return digest
 }
 
+export function hasLogins({ config }: ArchiveHost): boolean {
+  return config.tokensFile !== '' || config.tokenEntries !== ''
+}
+
 /** A broker without logins would refuse all clients once it has users, and would ignore ACLs. */
-function canHold({ config }: ArchiveHost, table: TableName): boolean {
-  return config.tokensFile !== '' || config.tokenEntries !== '' || table === 'quotas' || table === 'settings'
+function canHold(host: ArchiveHost, table: TableName): boolean {
+  return hasLogins(host) || table === 'quotas' || table === 'settings'
 }
 
 /** Whether the point has users or ACLs that this cluster can't take. */
 export function lacksLoginsFor(host: ArchiveHost, { tables }: PointHead): boolean {
   return tableNames.some((table) => !canHold(host, table) && tables?.[table]?.name !== undefined)
+}
+
+/** Whether the point's cluster asks for logins, if only by its tokens file. */
+export function asksForLogin({ tables }: PointHead): boolean {
+  return tables?.users !== undefined
+}
+
+/** Whether everyone could read in this cluster what needs a login in the point's. */
+export function wouldExpose(host: ArchiveHost, head: PointHead): boolean {
+  return asksForLogin(head) && !hasLogins(host)
 }
 
 /** Uploads the tables that have changed since `parent`. They are all of one moment. */

@@ -60,6 +60,8 @@ export interface RegionImage {
    * point of the other region, or the last one of this region after a switch.
    */
   readonly staged?: (PointRef & { readonly isOwn?: boolean }) | undefined
+  /** On a standby: the primary asks for logins and this cluster doesn't, so its topics are closed to readers. */
+  readonly isHidden?: boolean | undefined
   /** On a standby: its first copy may have reached this point, so no earlier one may be staged. */
   readonly firstPoint?: number | undefined
   /** On a promoted cluster: the point of the other region at which the two histories part. */
@@ -108,7 +110,7 @@ export function accessOf(
   image: { readonly archive?: ArchiveImage | undefined },
   { archive, isInternal }: { readonly archive?: TopicArchive | undefined; readonly isInternal?: boolean },
 ): TopicAccessState {
-  const { role } = regionOf(image)
+  const { role, isHidden } = regionOf(image)
   if (isInternal === true) return 'open'
-  return archive?.state ?? (role === 'primary' ? 'open' : role)
+  return archive?.state ?? (role === 'primary' ? 'open' : isHidden === true ? 'restoring' : role)
 }

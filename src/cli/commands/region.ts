@@ -127,7 +127,7 @@ export async function promote(invocation: Invocation, options: Approval & { forc
       isHandingOver
         ? 'Offsets may leap, in case it has taken writes meanwhile.'
         : 'Stop it if you can: it takes writes until it sees the promotion.',
-      ...(isHandingOver ? [] : ["Offsets leap by 1,000,000,000. A group's lag includes that until it has caught up."]),
+      ...(isHandingOver ? [] : ["Offsets leap by 5,000,000,000. A group's lag includes that until it has caught up."]),
     ])
     await approve(invocation, options, 'make this region the primary', archive.region)
     const answer = await session.ask('promote', {})

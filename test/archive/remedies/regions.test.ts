@@ -4,6 +4,7 @@
  */
 import { cpSync, renameSync, writeFileSync } from 'node:fs'
 import { expect } from 'chai'
+import { promotionLeap } from '#core/archive/reservations.js'
 import { changeRows } from '#src/cli/access/row-requests.js'
 import { freePort } from '#src/tools/bench/free-port.js'
 import { type ArchivedBroker, ArchiveStage, failureOf, tiered } from '../../support/archive-fixture.js'
@@ -15,7 +16,6 @@ import {
   filled,
   follow,
   interruptAt,
-  leap,
   offsetOf,
   range,
   restoredBy,
@@ -219,7 +219,7 @@ describe('the remedies of regions', () => {
     const withTime = await type(eu, 'restore --all --take-over --at 1s', 1)
     const said = await follow('Leave out the other options', withTime)
     await expectPair(us, eu, range(10))
-    expect([await offsetOf(us, 'shop'), await us.end('orders')]).to.deep.equal([6, 10 + leap])
+    expect([await offsetOf(us, 'shop'), await us.end('orders')]).to.deep.equal([6, 10 + promotionLeap])
     expect(await valuesOf(us, restoredBy(await follow('To read a topic from it', said, at(us))))).to.deep.equal(
       range(15),
     )
@@ -382,7 +382,7 @@ describe('the remedies of regions', () => {
     await type(us, 'region follow')
     await follow('the primary again with', await status(eu, 'Neither region takes writes'))
     await eu.write('orders', 10, 1)
-    expect(await eu.end('orders')).to.equal(11 + 2 * leap)
+    expect(await eu.end('orders')).to.equal(11 + 2 * promotionLeap)
   })
 
   it('call off a switch that the standby refuses, or leaves unanswered', async () => {

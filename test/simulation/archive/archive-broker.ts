@@ -158,7 +158,6 @@ export class ArchiveBroker implements ArchiveHost {
 
   log(_level: string, message: string): void {
     this.cluster.note(`broker ${this.id}: ${message}`)
-    if (message.includes('has not confirmed the new offsets')) this.cluster.hasLeaptAlone = true
   }
 
   reportBug({ message }: Error): void {

@@ -48,7 +48,7 @@ export class ArchiveCluster {
   isGone = false
   /** Another cluster has taken over its archive. */
   isRetired = false
-  /** It has opened topics without knowing that the other region has their leap. */
+  /** It was promoted by force, without knowing that the other region has seen that. */
   hasLeaptAlone = false
   private readonly state: MetadataState
   private readonly around: Surroundings
