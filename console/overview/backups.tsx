@@ -4,7 +4,7 @@
  */
 import type { ComponentChildren } from 'preact'
 import type { ArchiveStatus } from '#core/archive/archive-api.js'
-import { archiveAgeMs, isBacklogKnown } from '#core/archive/archive-summary.js'
+import { archiveAgeMs, isBacklogKnown, verificationText } from '#core/archive/archive-summary.js'
 import { Meter } from '../parts/table.js'
 import { capital, countOf, dayText, exactText, none, percentText, sizeText, spanText, timeText } from '../words.js'
 
@@ -12,6 +12,7 @@ export function Backups({ archive, heading }: { archive: ArchiveStatus; heading:
   const { url, oldestMs, restore, region, partitions } = archive
   const ageMs = archiveAgeMs(archive)
   const age = ageMs === undefined ? undefined : spanText(ageMs)
+  const verification = verificationText(archive)
   const restoredShare = restore && restore.totalBytes > 0 ? restore.doneBytes / restore.totalBytes : 0
   return (
     <section class="backups">
@@ -60,6 +61,12 @@ export function Backups({ archive, heading }: { archive: ArchiveStatus; heading:
           {partitions.behind > 0 && `, ${countOf(partitions.behind, 'partition')} behind`}
           {partitions.diverged > 0 && <span class="bad">, {countOf(partitions.diverged, 'partition')} diverged</span>}
         </dd>
+        {verification !== undefined && (
+          <>
+            <dt>Verified</dt>
+            <dd>{capital(verification)}</dd>
+          </>
+        )}
         {restore && (
           <>
             <dt>Restoring</dt>

@@ -355,6 +355,21 @@ groups:
           summary: "{{ $value }} partitions of {{ $labels.job }} differ from their archive, and are no longer backed up."
           action: streambus backup status names them. Choose between streambus restore --replace and streambus backup reset.
 
+      - alert: StreamBusBackupIsDamaged
+        expr: max by (job) (streambus_archive_damaged_partitions) > 0
+        for: 15m
+        labels: { severity: critical }
+        annotations:
+          summary: The backups of {{ $value }} partitions of {{ $labels.job }} have damage that the brokers have not repaired.
+          action: streambus backup verify names the objects. Put them back from a copy.
+
+      - alert: StreamBusBackupIsUnverified
+        expr: max by (job) (streambus_archive_verification_age_seconds) > 30 * 86400
+        labels: { severity: warning }
+        annotations:
+          summary: Parts of the archive of {{ $labels.job }} have not been read back for 30 days.
+          action: Check that the brokers can read old objects, and scrubIntervalMs. For a large archive, raise archiveBytesPerSecond.
+
       - alert: StreamBusArchiveLacksObjects
         expr: max by (job) (streambus_archive_missing_objects) > 0
         labels: { severity: critical }

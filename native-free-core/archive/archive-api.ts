@@ -89,6 +89,16 @@ export interface KeyStatus {
   readonly names?: readonly string[]
 }
 
+/** How far the brokers have read back the objects of the newest point. */
+export interface VerificationStatus {
+  /** Each chunk has been read since this time, or is waiting for its first pass since then. Absent without chunks. */
+  readonly sinceMs?: number | undefined
+  /** Roughly what the running passes have yet to read. */
+  readonly leftBytes: number
+  /** Those with damage that isn't repaired yet. */
+  readonly damagedPartitions: number
+}
+
 /** `archive` in the document of ClusterStatus, on every broker. Absent if the broker has no `archiveUrl`. */
 export interface ArchiveStatus {
   readonly url: string
@@ -111,6 +121,8 @@ export interface ArchiveStatus {
   readonly holdMs: number
   /** Objects that the last sweep needed and didn't find. */
   readonly missingObjects: number
+  /** Brokers of 0.26 and earlier don't send it. */
+  readonly verification?: VerificationStatus | undefined
   /** What the last sweep could not delete, and why, as whole sentences. */
   readonly undeleted?: readonly string[] | undefined
   /** Absent unless the key is being changed. */
@@ -244,7 +256,7 @@ export interface Verification {
   readonly records: number
   /** At most 100 sentences, each of which names a partition and an object. */
   readonly faults: readonly string[]
-  /** The damaged topics that `reset` can upload again. */
+  /** The damaged topics of which the brokers have all records, and which they upload again. */
   readonly repairable?: readonly string[] | undefined
 }
 

@@ -30,6 +30,15 @@ export function archiveStateText(archive: ArchiveStatus): string {
   return [...parts, ...(change === undefined ? [] : [`${change} in progress`])].join(', ')
 }
 
+/** Such as `everything, within the last 3 d`. Undefined if the broker doesn't say. */
+export function verificationText({ verification, nowMs }: ArchiveStatus): string | undefined {
+  if (verification === undefined) return undefined
+  const { sinceMs, leftBytes, damagedPartitions } = verification
+  const within = sinceMs === undefined ? 'at its upload' : `within the last ${spanText(Math.max(0, nowMs - sinceMs))}`
+  const progress = leftBytes > 0 ? `under way, ${bytesText(leftBytes)} to go` : `everything, ${within}`
+  return damagedPartitions === 0 ? progress : `${progress}; damaged partitions: ${damagedPartitions}`
+}
+
 /** Whole sentences. */
 export function keysText({ state, leftBytes = 0, beforeMs, names = [] }: KeyStatus): string {
   if (state === 'mixed')

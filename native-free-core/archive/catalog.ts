@@ -29,10 +29,13 @@ export interface BlobRef {
   readonly hash?: string
 }
 
-/** The batches of a range of offsets, or a page of such rows. The first batch may begin before the range. */
-export interface Row extends BlobRef {
+export interface OffsetRange {
   readonly baseOffset: number
   readonly endOffset: number
+}
+
+/** The batches of a range of offsets, or a page of such rows. The first batch may begin before the range. */
+export interface Row extends BlobRef, OffsetRange {
   /** The largest timestamp of its records, or -1. */
   readonly maxTimeMs: number
   /** The largest timestamp of its markers, if that is later. Absent in rows of 0.18 and earlier. */
@@ -41,6 +44,8 @@ export interface Row extends BlobRef {
   readonly untimedMs?: number | undefined
   /** When a chunk, or the last chunk of a page, was uploaded. Absent in rows of 0.18 and earlier. */
   readonly uploadedMs?: number | undefined
+  /** The chunk, or each chunk of the page, was read back in full at its upload. Absent in rows of 0.26 and earlier. */
+  readonly isVerified?: boolean | undefined
   /** How many records its batches have in the range. Absent in rows of 0.18 and earlier. */
   readonly records?: number | undefined
   /** Its first batch begins before `baseOffset`, with deleted records. Absent in rows of 0.18 and earlier. */
@@ -72,6 +77,14 @@ export interface PartitionEntry {
   readonly rewritten?: { readonly number: number; readonly endOffset: number } | undefined
   /** The log isn't compacted any more, and is uploaded again. Tiering waits until its chunks reach this offset. */
   readonly uncompactedEnd?: number | undefined
+  /** Each chunk has been read back since this time. */
+  readonly verifiedMs?: number | undefined
+  /** What the scrubber has yet to read in the pass that began at `timeMs`. */
+  readonly pass?: (OffsetRange & { readonly timeMs: number }) | undefined
+  /** Of a tiered partition: its local segments below this offset have chunks that were read back. */
+  readonly verifiedEnd?: number | undefined
+  /** Ascending, and absent instead of empty. */
+  readonly damaged?: readonly OffsetRange[] | undefined
   /** What compaction or thinning must keep for readers. Without it, a standby keeps everything. */
   readonly hold?: Hold | undefined
 }
@@ -94,6 +107,10 @@ export interface CatalogTopic {
   readonly state: 'open' | 'restoring' | 'closed'
   /** An earlier point that has more records, because some were deleted or have expired since. It may not be kept. */
   readonly fuller?: (RecordCount & { readonly point: number; readonly isWhole: boolean }) | undefined
+  /** If it isn't whole in the point `wholeTopics`: the last one in which it was, or -1. See whole-topics.ts. */
+  readonly lastWhole?: number
+  /** It may have had a part in a transaction since the last whole point. */
+  readonly hasTransacted?: boolean
   readonly partitions: readonly PartitionEntry[]
 }
 
@@ -150,6 +167,8 @@ export interface PointHead extends Omit<PointRef, 'name'> {
   readonly base: number
   /** The newest whole point up to this one, or -1. */
   readonly lastWhole: number
+  /** If this point isn't whole: the newest one up to it in which the topics without `lastWhole` are. */
+  readonly wholeTopics?: number | undefined
   /** The oldest point that is kept, its time, and the time up to which points may be given up. */
   readonly horizon: number
   readonly oldestMs: number

@@ -14,7 +14,6 @@ import {
   emptyEntry,
   homeOf,
   isArchived,
-  isFinal,
   isKept,
   lineageOf,
   type PartitionEntry,
@@ -24,6 +23,7 @@ import {
 } from './catalog.js'
 import { type EntryPatch, patchedEntry } from './point-format.js'
 import { bytesOfTopic, countOfTopic } from './record-counts.js'
+import { isRestorable } from './whole-topics.js'
 
 /** What the leader of a partition reports after its upload. */
 export interface PartitionResult {
@@ -37,6 +37,8 @@ export interface PartitionResult {
   readonly isShort: boolean
   /** Forks were not held back until its cut. */
   readonly isUnheld: boolean
+  /** The upload has batches of transactions. Brokers of 0.26 and earlier don't say. */
+  readonly hasTransactions?: boolean
 }
 
 export type Results = ReadonlyMap<number, PartitionResult>
@@ -72,7 +74,7 @@ function fullerOf(parent: PointHead, stored: CatalogTopic, next: readonly Partit
   if (stored.partitions.every(({ start }, partition) => next[partition]!.start <= start)) return known
   const count = countOfTopic(stored)
   if (count.records === 0 || count.records < 0.9 * (known?.records ?? 0)) return known
-  return { point: parent.number, isWhole: parent.isWhole, ...count }
+  return { point: parent.number, isWhole: isRestorable(parent, stored), ...count }
 }
 
 function factsOf(image: MetadataImage, topic: TopicImage, results: Results): Omit<CatalogTopic, 'partitions'> {
@@ -114,14 +116,14 @@ export function nextDeleted(
   head: PointHead,
 ): readonly DeletedTopicEntry[] {
   if (parent === undefined) return []
-  const { number: point, lastWhole: wholePoint, isWhole } = parent.head
+  const { number: point, lastWhole: wholePoint } = parent.head
   const added = userTopicsOf(parent).flatMap((topic): DeletedTopicEntry[] => {
     const { name, topicId, home } = topic
     const live = image.topicById(topicId)
     const exists = live !== undefined && homeOf(image, live) === home
     if (topics.get(topicId)?.home === home || (exists && isArchived(live))) return []
     const size = { count: countOfTopic(topic), sizeBytes: bytesOfTopic(topic) }
-    const facts = { ...size, isComplete: isWhole || isFinal(topic), ...(exists && { isLeftOut: true }) }
+    const facts = { ...size, isComplete: isRestorable(parent.head, topic), ...(exists && { isLeftOut: true }) }
     return [{ name, topicId, deletedMs: head.timeMs, point, wholePoint, ...facts }]
   })
   const isBack = ({ topicId, isLeftOut }: DeletedTopicEntry): boolean => isLeftOut === true && topics.has(topicId)

@@ -60,7 +60,8 @@ export function entryPatchOf(before: PartitionEntry, after: PartitionEntry): Ent
   const patch = { ...after, pages: pages!, chunks: chunks!, tail: tail! }
   const hasSameRows = lists.every((list) => patch[list][1] === before[list].length && patch[list][2].length === 0)
   const keys = Object.keys({ ...before, ...after }) as (keyof PartitionEntry)[]
-  const isSame = (key: keyof PartitionEntry): boolean => Array.isArray(after[key]) || before[key] === after[key]
+  const isSame = (key: keyof PartitionEntry): boolean =>
+    lists.some((list) => list === key) || before[key] === after[key]
   return hasSameRows && keys.every(isSame) ? undefined : patch
 }
 

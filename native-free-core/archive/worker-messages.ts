@@ -15,7 +15,7 @@ export type ArchiveReport = Pick<
   ArchiveStatus,
   'wholeMs' | 'oldestMs' | 'storedBytes' | 'backlogBytes' | 'partitions' | 'holdMs' | 'missingObjects' | 'problems'
 > &
-  Pick<ArchiveStatus, 'undeleted' | 'keys'> &
+  Pick<ArchiveStatus, 'undeleted' | 'keys' | 'verification'> &
   Pick<ArchiveStatus['region'], 'peer' | 'conflict' | 'followedMs'> & {
     readonly restore?: ArchiveStatus['restore']
     /** These end with the restore, or with the role of the standby. */

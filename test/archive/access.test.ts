@@ -7,11 +7,11 @@ import { dirname } from 'node:path'
 import { gunzipSync } from 'node:zlib'
 import { expect } from 'chai'
 import type { StoredTables } from '#core/archive/catalog.js'
+import { brokerConfigRows } from '#core/base/config/broker-config.js'
 import { changeRows } from '#src/cli/access/row-requests.js'
 import { connect } from '#src/client/index.js'
 import { unseal } from '#workers/archive/blob-format.js'
-import { freePort } from '#src/tools/bench/free-port.js'
-import { type ArchivedBroker, ArchiveStage, failureOf, numbered } from '../support/archive-fixture.js'
+import { type ArchivedBroker, ArchiveStage, failureOf } from '../support/archive-fixture.js'
 import { rootToken, withRoot } from '../support/kafka-access.js'
 import { runCli } from '../support/run-cli.js'
 import { until } from '../support/until.js'
@@ -183,22 +183,29 @@ describe('access on a standby', () => {
   })
 
   it('closes a standby without logins, which goes on copying, and takes over only once it has them', async () => {
-    let [primary, open] = await Promise.all([stage.start('secured', peer('open')), stage.start('open', peer('secured'))])
+    let [primary, open] = await Promise.all([
+      stage.start('secured', peer('open')),
+      stage.start('open', peer('secured')),
+    ])
     await primary.admin.createTopic({ name: 'orders', configs: { 'key.index': 'latest' } })
-    await primary.write('orders', 0, 3, 0, (number) => ({ key: `key-${number}` }))
+    await primary.write('orders', 0, 3, 0, (number) => ({ key: `key-${number}`, value: 'secret' }))
     await primary.point()
     await open.manage('follow')
     await catchUp(primary, open)
     const paths = ['orders/records?from=earliest', 'orders/keys/key-1']
-    const statuses = () => Promise.all(paths.map(async (path) => (await open.stream('GET', path)).status))
-    await until('it serves records and keys', async () => String(await statuses()) === '200,200')
+    const textsHave = async (words: string) => {
+      const answers = await Promise.all(paths.map((path) => open.stream('GET', path)))
+      return answers.map(({ text }) => text.includes(words)).join()
+    }
+    await until('it serves records and keys', async () => (await textsHave('secret')) === 'true,true')
 
     await primary.close()
     primary = await start('secured', 'open')
     await primary.write('orders', 3, 1, 0, () => ({ key: 'key-3' }))
     await catchUp(primary, open)
     await open.problem(/It serves no records/)
-    await until('it serves neither', async () => String(await statuses()) === '503,503')
+    await until('it serves neither', async () => (await textsHave('TOPIC_RESTORING')) === 'true,true')
+    expect(await textsHave('secret')).to.equal('false,false')
     const late = await stage.start('late', peer('secured'))
     const refusals = [late.manage('follow'), open.manage('promote'), primary.manage('switch')].map(failureOf)
     for (const refusal of await Promise.all(refusals)) expect(refusal).to.include('the primary asks for a login')
@@ -206,26 +213,30 @@ describe('access on a standby', () => {
     await Promise.all([open.close(), primary.close()])
     renameSync(`${stage.folder}/secured-archive`, `${stage.folder}/gone`)
     open = await start('open', 'secured')
-    expect(await open.read('orders')).to.deep.equal(numbered(0, 4))
+    expect(await open.read('orders')).to.have.length(4)
     await open.manage('promote')
     await becomesPrimary(open)
   })
 
   it('holds up a planned switch until the standby accepts every setting', async () => {
-    const [east, open] = await Promise.all([start('east', 'west'), stage.start('west', peer('east'))])
-    const issuers = [{ issuer: `http://127.0.0.1:${await freePort()}`, audience: 'streambus' }]
-    await changeRows(east.client, [setting('oidcIssuers', JSON.stringify(issuers))])
+    const [east, west] = await Promise.all([start('east', 'west'), start('west', 'east')])
+    await changeRows(east.client, [setting('maxFetches', '777')])
     await east.point()
-    await open.manage('follow')
-    await catchUp(east, open)
-    await open.manage('now')
-    await east.manage('switch')
-    await until(() => open.status().region.role === 'primary' || /planned switch/.test(JSON.stringify(open.status())))
-    expect(open.status().region.role).to.equal('standby')
-    await open.close()
-    const west = await start('west', 'east')
+    // The standby refuses it, as another release might.
+    const row: { restart: boolean } = brokerConfigRows.maxFetches
+    row.restart = true
+    try {
+      await west.manage('follow')
+      await catchUp(east, west)
+      await west.manage('now')
+      await east.manage('switch')
+      await until(() => west.status().region.role === 'primary' || /planned switch/.test(JSON.stringify(west.status())))
+      expect(west.status().region.role).to.equal('standby')
+    } finally {
+      row.restart = false
+    }
     await becomesPrimary(west)
     await catchUp(west, east)
-    expect(rowsOf(east).settings).to.deep.equal(['oidcIssuers'])
+    expect(rowsOf(east).settings).to.deep.equal(['maxFetches'])
   })
 })

@@ -10,6 +10,14 @@ import { expect } from 'chai'
 import { ArchiveStage } from '../support/archive-fixture.js'
 import { follow, offsetOf, range, type, valuesOf } from './remedies/operator.js'
 
+function unpack(vector: string, { folder }: ArchiveStage): void {
+  const files = JSON.parse(String(gunzipSync(readFileSync(`test/vectors/archive-v1/${vector}.json.gz`))))
+  for (const [path, base64] of Object.entries(files)) {
+    mkdirSync(dirname(`${folder}/one-archive/${path}`), { recursive: true })
+    writeFileSync(`${folder}/one-archive/${path}`, base64, 'base64')
+  }
+}
+
 for (const [release, keys] of [
   ['0.18', ''],
   ['0.19', `${'22'.repeat(32)}\n${'11'.repeat(32)}\n`],
@@ -19,11 +27,7 @@ for (const [release, keys] of [
     after(() => stage.close())
 
     it('restores whole, and gives back the deleted topic that has records', async () => {
-      const files = JSON.parse(String(gunzipSync(readFileSync(`test/vectors/archive-v1/of-${release}.json.gz`))))
-      for (const [path, base64] of Object.entries(files)) {
-        mkdirSync(dirname(`${stage.folder}/one-archive/${path}`), { recursive: true })
-        writeFileSync(`${stage.folder}/one-archive/${path}`, base64, 'base64')
-      }
+      unpack(`of-${release}`, stage)
       writeFileSync(`${stage.folder}/key`, keys)
       const one = await stage.start('one', { archiveKeyFile: keys && `${stage.folder}/key` })
       expect((await type(one, 'restore --all --take-over --force --yes')).text).to.include('with 225 records')
@@ -35,3 +39,16 @@ for (const [release, keys] of [
     })
   })
 }
+
+describe('a stored archive whose newest points lack a partition', () => {
+  const stage = new ArchiveStage()
+  after(() => stage.close())
+
+  it('restores the topics without transactions from the newest, and the others from the last whole one', async () => {
+    unpack('with-whole-topics', stage)
+    const one = await stage.start('one')
+    await one.restore({ takeOver: true, force: true, configs: { 'retention.ms': '-1' } })
+    const values = await Promise.all(['plain', 'later', 'lone', 'debits'].map((name) => valuesOf(one, name)))
+    expect(values).to.deep.equal([range(10), range(3), range(2), [0]])
+  })
+})

@@ -64,7 +64,8 @@ export async function planAccess(
     )
   }
   requireLevel(host.image(), 6, `restoring ${subject}`)
-  const rows = { point: name, isTakeOver: takeOver }
+  // Of a joined catalog, they are those of its whole point.
+  const rows = { point: name.split('+')[0]!, isTakeOver: takeOver }
   const all = await changesTo(host, objects, head)
   const isKept = (change: RowChange): boolean => isSettingAmong(keptSettingsOf(rows), change)
   const changes = all.filter((change) => !isKept(change))

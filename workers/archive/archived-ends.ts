@@ -1,9 +1,10 @@
 /**
- * Tells this broker's shards how far the noted point's chunks reach. Retention of tiered topics and compaction stop
- * there.
+ * Tells this broker's shards how far the noted point's chunks reach. Compaction stops there, and retention of tiered
+ * topics where the verified ones end.
  * Runs on: the archive worker. Touches: the port to main.
  */
 import { type Catalog, storedTopicOf } from '#core/archive/catalog.js'
+import { isTiered } from '#core/base/config/topic-config.js'
 import type { ArchivedEnd } from '#core/threads/mailbox/archive-messages.js'
 import type { ArchiveHost } from './host.js'
 
@@ -29,8 +30,9 @@ export class ArchivedEnds {
         const entry = stored?.partitions[partition]
         // The chunks of a diverged partition hold other records than its log.
         if (entry === undefined || entry.state === 'diverged' || entry.state === 'reset') continue
-        if (entry.chunkedEnd === 0 || partitionId === this.pausedId || !host.holds(partitionId)) continue
-        ends.set(partitionId, [partitionId, entry.chunkedEnd, entry.leaderEpoch])
+        const end = isTiered(topic.configs) ? Math.min(entry.chunkedEnd, entry.verifiedEnd ?? 0) : entry.chunkedEnd
+        if (end === 0 || partitionId === this.pausedId || !host.holds(partitionId)) continue
+        ends.set(partitionId, [partitionId, end, entry.leaderEpoch])
       }
     }
     const changed = [...ends.values()].filter(([partitionId, end, leaderEpoch]) => {

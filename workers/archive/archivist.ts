@@ -10,7 +10,6 @@ import { regionOf } from '#core/cluster/metadata/archive-image.js'
 import type { Archives } from './archives.js'
 import { askAll, revisionOf } from './cluster-calls.js'
 import { Commands } from './commands.js'
-import { FoundDamage } from './found-damage.js'
 import type { ArchiveHost } from './host.js'
 import { Ownership } from './ownership.js'
 import { PointWriter } from './point-writer.js'
@@ -34,7 +33,6 @@ export class Archivist {
   readonly rounds: Rounds
   readonly regions: Regions
   readonly sweeper: Sweeper
-  readonly damage: FoundDamage
   standby: Standby
   private readonly host: ArchiveHost
   private readonly archives: Archives
@@ -54,7 +52,6 @@ export class Archivist {
     const ownership = new Ownership(host, archives)
     this.rounds = new Rounds(host, new PointWriter(host, archives, ownership))
     this.sweeper = new Sweeper(host, archives, ownership, this.rounds)
-    this.damage = new FoundDamage(host)
     this.regions = new Regions(host, archives, this.rounds)
     this.restorer = new Restorer(host, archives, this.rounds, this.regions)
     this.standby = new Standby(host, archives, this.rounds, this.regions)
@@ -147,7 +144,7 @@ export class Archivist {
     const { peer } = this.regions
     const filling = regionOf(host.image()).role === 'standby' ? standby.outcome : this.restorer.outcome
     const round = roundReportOf(rounds, this.sweeper.last?.missing ?? [])
-    const others = [...this.failures.values(), ...this.damage.problems(), ...standby.problems]
+    const others = [...this.failures.values(), ...standby.problems]
     const problems = [...round.problems, ...others].slice(0, maxProblems)
     const fillProblems = filling?.problems.slice(0, maxProblems) ?? []
     const report: ArchiveReport = {

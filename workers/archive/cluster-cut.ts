@@ -17,6 +17,8 @@ export interface CutOptions {
   readonly syncs: boolean
   /** Aborts the open transactions first. */
   readonly endsAll: boolean
+  /** Partitions that may lack markers. A transaction that waits for one without a leader would fail every hold. */
+  readonly exceptedIds?: readonly number[]
 }
 
 export interface CutOutcome {
@@ -36,11 +38,11 @@ export class ClusterCut {
     this.host = host
   }
 
-  async run({ roundId, syncs, endsAll }: CutOptions): Promise<CutOutcome> {
+  async run({ roundId, syncs, endsAll, exceptedIds }: CutOptions): Promise<CutOutcome> {
     const { host } = this
     const [before, startMs] = [this.partitionsText(), host.clock.steadyMs()]
     const id = Number.parseInt(roundId.slice(0, 12), 16)
-    const isHeld = await this.hold(id, endsAll)
+    const isHeld = await this.hold(id, endsAll, exceptedIds)
     // Without the hold, the point still advances tiering.
     if (!isHeld) void this.release(id)
     const onTimeBrokerIds = await this.cut({ roundId, syncs, endsAll }, 'groups', 'records')
@@ -49,8 +51,13 @@ export class ClusterCut {
     return { isConsistent: hasLasted && before === this.partitionsText(), holdMs, onTimeBrokerIds }
   }
 
-  hold(id: number, endsAll: boolean): Promise<boolean> {
-    return this.allConfirm((one) => askCoordinator(this.host, one, 'hold', { id, forMs: maxHoldMs, endsAll }))
+  hold(id: number, endsAll: boolean, exceptedIds: readonly number[] = []): Promise<boolean> {
+    const hold = { id, forMs: maxHoldMs }
+    return this.allConfirm((one) =>
+      exceptedIds.length === 0
+        ? askCoordinator(this.host, one, 'hold', { ...hold, endsAll })
+        : askCoordinator(this.host, one, 'holdExcept', { ...hold, partitionIds: [...exceptedIds] }),
+    )
   }
 
   /** Returns the brokers that have finished the first phase in time. */

@@ -34,8 +34,9 @@ import type { Archivist } from './archivist.js'
 import { sealingKeyId } from './blob-format.js'
 import { revisionOf } from './cluster-calls.js'
 import { coverageOf } from './coverage.js'
-import { canUploadAgain } from './found-damage.js'
+import { isDamaged, type Verdict, withVerdict } from './found-damage.js'
 import type { ArchiveHost } from './host.js'
+import { Objects } from './objects.js'
 import { isCompactable } from './partition-upload.js'
 import { withReset } from './point-writer.js'
 import { listText, refusal, requireNoRestore } from './refusal.js'
@@ -114,21 +115,27 @@ export class Commands implements Handlers {
       throw refusal('the verification was interrupted by another one, or by a change of leader', 'Run it again')
     const repository = this.archives.at('own')
     const link = await this.pointToVerify(at)
-    // Not from memory, because the points are to be checked too.
-    const catalog = await repository.objects.catalog(link.name)
+    // Nothing comes from memory, because points and pages are to be checked too.
+    const objects = new Objects(repository.objects.store, this.host.key)
+    const catalog = await objects.catalog(link.name)
     if (this.verifier !== undefined) this.verifier.isCancelled = true
-    const verifier = new Verifier(repository.objects, catalog, Number.parseInt(this.host.newId().slice(0, 8), 16))
+    const verifier = new Verifier(objects, catalog, Number.parseInt(this.host.newId().slice(0, 8), 16))
     this.verifier = verifier
-    void verifier.run(() => {
-      if (at !== undefined) return
-      this.archivist.damage.topicIds = verifier.damagedIds
-      const topics = [...verifier.damagedIds].flatMap((topicId) => this.host.image().topicById(topicId) ?? [])
-      verifier.progress.repairable = topics
-        .filter(canUploadAgain)
-        .map(({ name }) => name)
-        .sort()
+    void verifier.run(async (verdict) => {
+      if (at === undefined) verifier.progress.repairable = await this.noteVerdict(verdict)
     })
     return verifier.progress
+  }
+
+  /** Has the leaders repair what was found. Returns the damaged topics of which they have all records. */
+  private async noteVerdict(verdict: Verdict): Promise<string[]> {
+    const { rounds } = this.archivist
+    const wasDamaged = [...(rounds.outcome?.catalog.topics.values() ?? [])].some(isDamaged)
+    if (!wasDamaged && verdict.ranges.size + verdict.tables.length === 0) return []
+    const outcome = await rounds.request({ edits: [(next) => withVerdict(next, verdict)] }).catch(() => undefined)
+    rounds.runSoon()
+    const topics = [...(outcome?.catalog.topics.values() ?? [])]
+    return topics.flatMap((topic) => (isDamaged(topic) && !isTiered(topic.configs) ? topic.name : [])).sort()
   }
 
   async contents({ at }: RequestOf<'contents'>): Promise<AnswerOf<'contents'>> {
@@ -224,12 +231,10 @@ export class Commands implements Handlers {
     const { host } = this
     const topic = host.image().topicByName(name)
     const stored = topic && storedTopicOf(await this.noted(), host.image(), topic)
-    const { topicIds } = this.archivist.damage
-    const isDamaged = topic !== undefined && topicIds.has(topic.topicId) && canUploadAgain(topic)
-    if (topic === undefined || (!isDamaged && stored?.partitions.some(({ state }) => state === 'diverged') !== true)) {
+    if (topic === undefined || stored?.partitions.some(({ state }) => state === 'diverged') !== true) {
       throw refusal(
         `topic ${name} ${topic === undefined ? 'does not exist' : 'has not diverged'}`,
-        'Only a diverged topic needs a reset, or one that is not tiered and that a verification has found damaged',
+        'Only a diverged topic needs a reset. The brokers repair a damaged backup by themselves',
       )
     }
     const { topicId } = topic
@@ -241,8 +246,7 @@ export class Commands implements Handlers {
       topicId,
       marks: { lineage: host.newId() },
     })
-    await this.archivist.rounds.request({ edits: [(next) => withReset(next, topicId, isDamaged)] })
-    topicIds.delete(topicId)
+    await this.archivist.rounds.request({ edits: [(next) => withReset(next, topicId)] })
     return {}
   }
 
@@ -276,10 +280,8 @@ export class Commands implements Handlers {
     return { pointName: point && startOverNameOf(point.number + 1) }
   }
 
-  async coverage({ topic }: RequestOf<'coverage'>): Promise<AnswerOf<'coverage'>> {
-    if (!this.archivist.damage.topicIds.has(this.host.image().topicByName(topic)?.topicId ?? ''))
-      return coverageOf(this.host, this.archivist.rounds, topic)
-    return { gap: 'has a damaged backup, which lacks some of its records' }
+  coverage({ topic }: RequestOf<'coverage'>): Promise<AnswerOf<'coverage'>> {
+    return coverageOf(this.host, this.archivist.rounds, topic)
   }
 
   // ---- restore

@@ -7,6 +7,7 @@ import { type Catalog, isArchived, storedTopicOf } from '#core/archive/catalog.j
 import { countOfTopic } from '#core/archive/record-counts.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { MetadataImage, TopicImage } from '#core/cluster/metadata/metadata-image.js'
+import { isDamaged } from './found-damage.js'
 import type { ArchiveHost } from './host.js'
 import { maxDeletionWaitMs, type Rounds } from './rounds.js'
 import { within } from './tasks.js'
@@ -42,6 +43,7 @@ export async function coverageOf(host: ArchiveHost, rounds: Rounds, name: string
   const topic = image.topicByName(name)
   if (topic === undefined) return {}
   const stored = storedTopicOf(newest, image, topic)
+  if (stored !== undefined && isDamaged(stored)) return { gap: 'has a damaged backup, which lacks some of its records' }
   const left = newest?.deleted.findLast(({ topicId }) => topicId === topic.topicId)
   const last = stored
     ? { point: newest!.head.number, ...countOfTopic(stored) }

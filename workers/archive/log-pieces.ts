@@ -19,7 +19,15 @@ export interface Piece {
   readonly sizeBytes: number
   readonly facts: Pick<
     Row,
-    'baseOffset' | 'endOffset' | 'maxTimeMs' | 'markerMs' | 'untimedMs' | 'uploadedMs' | 'records' | 'beginsEarly'
+    | 'baseOffset'
+    | 'endOffset'
+    | 'maxTimeMs'
+    | 'markerMs'
+    | 'untimedMs'
+    | 'uploadedMs'
+    | 'isVerified'
+    | 'records'
+    | 'beginsEarly'
   >
   readonly hasTransactions: boolean
   readonly last: PartitionEntry['last']
@@ -78,7 +86,7 @@ export async function readPiece(logs: Logs, range: PieceRange): Promise<Piece> {
     }
   } while (offset < endOffset && sizeBytes < maxBytes)
   const times = { maxTimeMs, ...(markerMs > maxTimeMs && { markerMs }), ...(hasUntimed && { untimedMs: range.timeMs }) }
-  const upload = view === 'committed' && { uploadedMs: range.timeMs }
+  const upload = view === 'committed' && { uploadedMs: range.timeMs, isVerified: true }
   const offsets = { baseOffset: fromOffset, endOffset: offset, ...(beginsEarly && { beginsEarly }) }
   const facts = { ...offsets, ...times, ...upload, records }
   return { parts, sizeBytes, facts, hasTransactions, last }

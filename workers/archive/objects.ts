@@ -54,18 +54,15 @@ export class Objects {
     this.key = key
   }
 
-  /**
-   * Stores sealed bytes, and makes sure that the store has them. With `all` it reads everything back, which is for
-   * objects that nothing could replace. Otherwise it reads their last bytes.
-   */
-  async put(number: number, sealed: readonly Uint8Array[], check: 'all' | 'end', pace?: Pace): Promise<BlobRef> {
+  /** Stores sealed bytes, and reads all of them back. */
+  async put(number: number, sealed: readonly Uint8Array[], pace?: Pace): Promise<BlobRef> {
     const hash = pace === undefined ? hashOf(sealed) : await pacedHashOf(sealed, pace)
     const ref = { name: `objects/${number}-${hash}`, sizeBytes: sizeOf(sealed) }
-    await this.putAs(ref.name, sealed, check, pace && 'backlog')
+    await this.putAs(ref.name, sealed, pace && 'backlog')
     return ref
   }
 
-  async putAs(name: string, sealed: readonly Uint8Array[], check: 'all' | 'end', urgency?: Urgency): Promise<void> {
+  async putAs(name: string, sealed: readonly Uint8Array[], urgency?: Urgency): Promise<void> {
     // A locked bucket refuses to replace an object, although an earlier attempt may have stored these very bytes.
     const denial = await denialOf(this.store.put(name, sealed, urgency))
     if (denial !== undefined) {
@@ -73,18 +70,8 @@ export class Objects {
       if (present !== undefined && consistsOf(present, sealed)) return
       throw denial
     }
-    const parts =
-      check === 'all'
-        ? sealed
-        : [
-            sealed
-              .filter(({ length }) => length > 0)
-              .at(-1)!
-              .subarray(-16),
-          ]
-    const range = { position: sizeOf(sealed) - sizeOf(parts), sizeBytes: sizeOf(parts) }
-    const stored = await this.store.get(name, check === 'all' ? undefined : range)
-    if (stored !== undefined && consistsOf(stored, parts)) return
+    const stored = await this.store.get(name)
+    if (stored !== undefined && consistsOf(stored, sealed)) return
     const what = stored === undefined ? 'does not have it' : 'returns other bytes'
     throw new StreamBusError('ARCHIVE_UNAVAILABLE', `${this.store.url} acknowledged ${name}, but ${what}`, {
       remedy: 'Repair the store. It must return what was just written.',
@@ -92,13 +79,13 @@ export class Objects {
   }
 
   putJson(number: number, value: unknown): Promise<BlobRef> {
-    return this.put(number, sealJson(value, this.key), 'all')
+    return this.put(number, sealJson(value, this.key))
   }
 
   /** `document` describes `catalog`, wholly or by its changes. */
   putPoint(catalog: Catalog, document: PointDocument): Promise<BlobRef> {
     const format = usesQueues(catalog) ? archiveFormat : undefined
-    return this.put(catalog.head.number, sealJson(document, this.key, format), 'all')
+    return this.put(catalog.head.number, sealJson(document, this.key, format))
   }
 
   /** Returns the stored bytes. Throws ARCHIVE_DAMAGED if they are missing or have another hash. */
@@ -168,6 +155,7 @@ export class Objects {
       oldest: Math.min(...rows.map((row) => numberOf(row.name))),
       uploadedMs: rows.at(-1)!.uploadedMs,
       ...(rows[0]!.beginsEarly === true && { beginsEarly: true }),
+      ...(rows.every((row) => row.isVerified) && { isVerified: true }),
       ...(markers.length > 0 && { markerMs: Math.max(...markers) }),
       ...(untimed.length > 0 && { untimedMs: Math.max(...untimed) }),
       ...(counts.length === rows.length && { records: counts.reduce((sum, count) => sum + count) }),

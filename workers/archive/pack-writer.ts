@@ -37,7 +37,7 @@ export class PackWriter {
     this.parts = []
     this.rows = []
     this.sizeBytes = 0
-    const { name } = await this.objects.put(this.number, [Buffer.concat(parts)], 'end')
+    const { name } = await this.objects.put(this.number, [Buffer.concat(parts)])
     for (const row of rows) row.name = name
   }
 }

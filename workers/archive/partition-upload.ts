@@ -3,6 +3,7 @@
  * Runs on: the archive worker of the partition's leader. Touches: the log (reads), the store.
  */
 import { bytesOf, emptyEntry, isBefore, type PartitionEntry, type Row, trimmed } from '#core/archive/catalog.js'
+import { withDamage } from '#core/archive/damaged-ranges.js'
 import type { TopicConfig } from '#core/base/config/topic-config.js'
 import { RecordBatchView } from '#core/storage/log/record-batch.js'
 import type { Cut } from '#core/threads/mailbox/archive-messages.js'
@@ -50,6 +51,8 @@ export function isCompactable({ isCompacted, kind, hasDelays }: TopicConfig): bo
 export class PartitionUpload {
   /** It is valid after each step, so a failure of the log keeps what was uploaded before. */
   entry: PartitionEntry
+  /** Whether it has read batches of transactions that the stored entry lacks. */
+  hasTransactions = false
   private readonly round: UploadRound
   private readonly partition: CutPartition
 
@@ -160,10 +163,11 @@ export class PartitionUpload {
     return this.tailLimits().sizeBytes - bytesOf(this.entry.tail)
   }
 
-  /** Whether a chunk should replace the tail. A tail with a part from before point `number` always should. */
+  /** Whether a chunk should replace the tail. A damaged one should, and one with a part from before point `number`. */
   isChunkDue(number: number): boolean {
-    const { tail, tailSinceMs, chunkedEnd, state, uncompactedEnd = 0 } = this.entry
+    const { tail, tailSinceMs, chunkedEnd, state, damaged, uncompactedEnd = 0 } = this.entry
     if (state !== 'current' || tail.length === 0 || this.partition.cut.stable <= chunkedEnd) return false
+    if (damaged?.some(({ endOffset }) => endOffset > chunkedEnd) === true) return true
     const isOld = this.round.timeMs - tailSinceMs >= this.tailLimits().ageMs || isBefore(tail[0]!, number)
     return isOld || tail.length >= maxTailRows || this.tailSpace() <= 0 || chunkedEnd < uncompactedEnd
   }
@@ -186,12 +190,12 @@ export class PartitionUpload {
 
   private async addChunk({ parts, facts, last }: Piece): Promise<void> {
     const { objects, number, timeMs } = this.round
-    // The local copy of a tiered chunk will be deleted.
-    const check = this.partition.config.isTiered ? 'all' : 'end'
     const pace = this.paceAt(facts.baseOffset)
-    const row: Row = { ...(await objects.put(number, sealBatches(parts, objects.key), check, pace)), ...facts }
-    const { chunks, tail, stable, end } = this.entry
+    const row: Row = { ...(await objects.put(number, sealBatches(parts, objects.key), pace)), ...facts }
+    const { pages, chunks, tail, stable, end } = this.entry
+    this.entry = withDamage(this.entry, row)
     this.update({
+      ...(pages.length + chunks.length === 0 && { verifiedMs: timeMs }),
       chunks: [...chunks, row],
       tail: tail.filter(({ endOffset }) => endOffset > row.endOffset),
       tailSinceMs: timeMs,
@@ -214,7 +218,7 @@ export class PartitionUpload {
     return offset < this.entry.floor ? halfPaceOf(this.round) : undefined
   }
 
-  private read(
+  private async read(
     view: 'committed' | 'raw',
     fromOffset: number,
     endOffset: number,
@@ -223,6 +227,8 @@ export class PartitionUpload {
     const { partitionId } = this.partition
     const { logs, timeMs } = this.round
     const pace = this.paceAt(fromOffset)
-    return readPiece(logs, { partitionId, view, fromOffset, endOffset, timeMs, pace, ...options })
+    const piece = await readPiece(logs, { partitionId, view, fromOffset, endOffset, timeMs, pace, ...options })
+    this.hasTransactions ||= piece.hasTransactions && piece.facts.endOffset > this.entry.end
+    return piece
   }
 }

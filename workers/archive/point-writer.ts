@@ -6,13 +6,23 @@
  * Runs on: the archivist. Touches: the store, the metadata, the archive workers of all brokers.
  */
 import type { ArchiveProblem } from '#core/archive/archive-api.js'
-import { type Catalog, type HeadRegion, type PointHead, refOf, type StoredCatalog } from '#core/archive/catalog.js'
+import {
+  type Catalog,
+  type CatalogTopic,
+  groupsTopicName,
+  type HeadRegion,
+  type PointHead,
+  refOf,
+  type StoredCatalog,
+} from '#core/archive/catalog.js'
 import { nextDeleted, nextTopics, type PartitionResult, type Results } from '#core/archive/next-catalog.js'
 import { isBase, pointDocumentOf } from '#core/archive/point-format.js'
 import { nextReservations } from '#core/archive/reservations.js'
+import { judgeTopics, type RoundFacts } from '#core/archive/whole-topics.js'
 import type { Uuid } from '#core/base/bytes/uuid.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { type RegionImage, regionOf } from '#core/cluster/metadata/archive-image.js'
+import { hasLevel10 } from '#core/cluster/metadata/feature-level.js'
 import { isAuditTopic } from '#core/cluster/metadata/internal-topics.js'
 import type { Archives } from './archives.js'
 import { sealingKeyId } from './blob-format.js'
@@ -23,7 +33,7 @@ import type { ArchiveHost } from './host.js'
 import { assertHorizon, assertLastPoint, checkInvariants } from './invariants.js'
 import { linkOf, type OpenedArchive, type Ownership } from './ownership.js'
 import { nextRekey } from './rekey.js'
-import { storeTables } from './stored-tables.js'
+import { damagedTablesOf, storeTables, withStaleTables } from './stored-tables.js'
 import { moveStarts } from './topic-starts.js'
 import { uploadBudgetMs } from './uploader.js'
 import { storeSchemas } from './stored-schemas.js'
@@ -58,7 +68,11 @@ export interface RoundOutcome {
 interface Round extends OpenedArchive {
   readonly timeMs: number
   readonly region: RegionImage
-  readonly isConsistent: boolean
+  /** See CutOutcome.isConsistent and CutOptions.exceptedIds. */
+  readonly isHeld: boolean
+  readonly exceptedIds: ReadonlySet<number>
+  /** No group was cut after any records. */
+  readonly isOrdered: boolean
   readonly results: Results
   readonly wasClosed: boolean
   /** The keys with which the brokers have encrypted their uploads. */
@@ -71,6 +85,7 @@ const idleIntervalMs = 60_000
 const pointsPerBase = 120
 const uploadTimeoutMs = 2 * uploadBudgetMs + 120_000
 const noteAttempts = 3
+const maxExceptedIds = 10_000
 
 export class PointWriter {
   private readonly host: ArchiveHost
@@ -80,6 +95,8 @@ export class PointWriter {
   private readonly horizon: Horizon
   /** The revision under which the last round found all partitions closed. */
   private closedRevision = -1
+  /** The partitions that the last round didn't get, if transactions may be waiting for them. */
+  private leaderlessIds: readonly number[] = []
 
   constructor(host: ArchiveHost, archives: Archives, ownership: Ownership) {
     this.host = host
@@ -100,7 +117,9 @@ export class PointWriter {
       .topics.flatMap(({ topicId, archive }) => (archive?.state === 'restoring' ? topicId : []))
     const timeMs = host.clock.timeMs()
     const syncs = options.isForced === true || isFenced || isDeleting
-    const { isConsistent, holdMs, onTimeBrokerIds } = await this.cut.run({ roundId, syncs, endsAll: isFenced })
+    const exceptedIds = isFenced || !hasLevel10(host.image()) ? [] : this.leaderlessIds
+    const cut = await this.cut.run({ roundId, syncs, endsAll: isFenced, exceptedIds })
+    const { holdMs, onTimeBrokerIds } = cut
     const { closesTails } = options
     const call = { roundId, parent: opened.noted?.name ?? '', number: nextNumberOf(opened), timeMs, closesTails }
     const uploads = await askAll(host, 'upload', call, uploadTimeoutMs)
@@ -123,9 +142,13 @@ export class PointWriter {
       wasClosed,
       keyIds: [sealingKeyId(host.key), ...uploads.results.map(({ keyId }) => keyId)],
       restoring,
-      isConsistent: isConsistent && isOrdered && !needed.some((one) => one.isUnheld),
+      isHeld: cut.isConsistent,
+      exceptedIds: new Set(exceptedIds),
+      isOrdered,
     }
     const catalog = await this.commit(round, options)
+    const mayWait = !cut.isConsistent || (exceptedIds.length > 0 && !catalog.head.isWhole)
+    this.leaderlessIds = mayWait ? this.partitionIdsWithout(results) : []
     this.closedRevision = isClosed && catalog.head.isWhole ? revision : -1
     await moveStarts(host, results)
     return {
@@ -203,12 +226,15 @@ export class PointWriter {
     const number = nextNumberOf(round)
     const first = { horizon: number, oldestMs: timeMs, horizonMs: timeMs - host.config.backupRetentionMs }
     const horizon = parent === undefined ? first : await this.horizon.next(parent, beforeMs)
-    const schemas = await storeSchemas(host, this.archives.own.objects, parent)
-    const access = await storeTables(host, this.archives.own.objects, parent)
+    const { objects } = this.archives.own
+    // Points share a table for as long as it doesn't change, so each base reads it back.
+    const known = parent && isBaseDue(parent) ? withStaleTables(parent, await damagedTablesOf(objects, parent)) : parent
+    const schemas = await storeSchemas(host, objects, known)
+    const access = await storeTables(host, objects, known)
     const tables = schemas.table === undefined ? access : { ...access, schemas: schemas.table }
     const image = host.image()
-    const topics = nextTopics(image, noted, round.results, source)
-    const isWhole = schemas.isCurrent && this.isWhole(round, topics)
+    const all = nextTopics(image, noted, round.results, source)
+    const { isWhole, topics, wholeTopics } = this.judge(round, all, schemas.isCurrent)
     const head: PointHead = {
       ...owner,
       eras: Array.from({ length: owner.era + 1 }, (_, era) => parent?.eras[era] ?? number),
@@ -218,6 +244,7 @@ export class PointWriter {
       parent: noted?.name ?? '',
       base: parent === undefined || isBaseDue(parent) ? number : parent.base,
       lastWhole: isWhole ? number : (parent?.lastWhole ?? -1),
+      wholeTopics,
       wholeMs: isWhole ? timeMs : parent?.wholeMs,
       ...horizon,
       pins: pinsOf(round),
@@ -235,19 +262,45 @@ export class PointWriter {
     })
   }
 
-  private isWhole({ isConsistent, region, restoring }: Round, topics: Catalog['topics']): boolean {
+  /** Decides whether the point is whole, and otherwise which of its topics are. */
+  private judge(round: Round, topics: Catalog['topics'], hasSchemas: boolean) {
     const restore = this.host.image().archive?.restore
     // A standby's partitions are filled one after another, and so are those of a cluster that is being restored.
-    if (!isConsistent || region.role === 'standby' || (restore !== undefined && restore.topics === undefined))
-      return false
-    // The cut may have only a part of a topic that has opened since, or lack its groups' offsets.
-    if (restoring.some((topicId) => topics.get(topicId)?.state === 'open')) return false
-    return [...topics.values()].every(
-      (topic) =>
-        topic.state === 'restoring' ||
-        isAuditTopic(topic) ||
-        topic.partitions.every(({ state }) => state === 'current'),
-    )
+    if (round.region.role === 'standby' || (restore !== undefined && restore.topics === undefined))
+      return { isWhole: false, topics, wholeTopics: undefined }
+    const facts = this.factsOf(round, topics, hasSchemas)
+    const isDone = (topic: CatalogTopic): boolean =>
+      topic.state === 'restoring' || isAuditTopic(topic) || facts.isComplete(topic)
+    if (facts.isSound && facts.isHeld && [...topics.values()].every(isDone))
+      return { isWhole: true, topics, wholeTopics: undefined }
+    return { isWhole: false, ...judgeTopics(round.noted, topics, facts) }
+  }
+
+  private factsOf(round: Round, topics: Catalog['topics'], hasSchemas: boolean): RoundFacts {
+    const { results, restoring, exceptedIds, isHeld, isOrdered } = round
+    const image = this.host.image()
+    const idsOf = ({ topicId }: CatalogTopic): number[] =>
+      image.topicById(topicId)!.partitions.map(({ partitionId }) => partitionId)
+    const groups = topics.get(image.topicByName(groupsTopicName)?.topicId ?? '')
+    // The offsets of a partition without a leader are only older. One that is partly uploaded may lack some.
+    const isHalfway = (id: number, at: number): boolean => results.has(id) && groups!.partitions[at]!.state === 'behind'
+    return {
+      number: nextNumberOf(round),
+      isSound: isOrdered && hasSchemas && (groups === undefined || !idsOf(groups).some(isHalfway)),
+      isHeld,
+      isComplete: (topic) =>
+        // The cut may have only a part of a topic that has opened since, or lack its groups' offsets.
+        !(topic.state === 'open' && restoring.includes(topic.topicId)) &&
+        topic.partitions.every(({ state }) => state === 'current') &&
+        idsOf(topic).every((id) => !exceptedIds.has(id) && results.get(id)?.isUnheld !== true),
+      hasTransacted: (topic) =>
+        idsOf(topic).some((id) => results.has(id) && results.get(id)!.hasTransactions !== false),
+    }
+  }
+
+  private partitionIdsWithout(results: Results): number[] {
+    const ids = this.host.image().topics.flatMap(({ partitions }) => partitions.map(({ partitionId }) => partitionId))
+    return ids.filter((id) => !results.has(id)).slice(0, maxExceptedIds)
   }
 
   /** No other topic depends on the audit's entries, and they go on while the cluster is fenced. */
@@ -294,11 +347,11 @@ function pinsOf({ noted, owner, region: { unsentName } }: Round): PointHead['pin
 }
 
 /** Marks the diverged partitions of a topic, so that their leaders archive them again. */
-export function withReset(catalog: Catalog, topicId: Uuid, resetsAll = false): Catalog {
+export function withReset(catalog: Catalog, topicId: Uuid): Catalog {
   const topic = catalog.topics.get(topicId)
   if (topic === undefined) return catalog
   const partitions = topic.partitions.map((entry) =>
-    resetsAll || entry.state === 'diverged' ? { ...entry, state: 'reset' as const } : entry,
+    entry.state === 'diverged' ? { ...entry, state: 'reset' as const } : entry,
   )
   return { ...catalog, topics: new Map(catalog.topics).set(topicId, { ...topic, partitions }) }
 }

@@ -50,8 +50,7 @@ export async function rekeyed(
   }
   const ofChunk = async (row: Row): Promise<Row> => {
     const sealed = sealBatches([await objects.payload(row)], objects.key)
-    // For a tiered topic, this becomes the only copy.
-    return { ...row, ...(await objects.put(round.number, sealed, 'all', (sizeBytes) => round.throttle(sizeBytes))) }
+    return { ...row, ...(await objects.put(round.number, sealed, (sizeBytes) => round.throttle(sizeBytes))) }
   }
   const ofPage = async (page: Row): Promise<Row> => {
     const rows = (await objects.page(page)).filter(({ endOffset }) => endOffset > entry.start)

@@ -2,15 +2,16 @@
  * Describes the last round and the last sweep for the status.
  * Runs on: the archivist. Touches: nothing.
  */
-import type { ArchiveProblem, PeerStatus } from '#core/archive/archive-api.js'
+import type { ArchiveProblem, PeerStatus, VerificationStatus } from '#core/archive/archive-api.js'
 import { bytesFrom, numberOf, type PartitionEntry, type PointLink } from '#core/archive/catalog.js'
 import { copyNameOf, restoreCommand } from '#core/archive/restore-request.js'
 import type { ArchiveReport } from '#core/archive/worker-messages.js'
+import { damageProblemsOf } from './found-damage.js'
 import type { RoundOutcome } from './point-writer.js'
 import { listText, problemOf } from './refusal.js'
 import type { Rounds } from './rounds.js'
 
-type Totals = Pick<ArchiveReport, 'storedBytes' | 'partitions' | 'problems'>
+type Totals = Pick<ArchiveReport, 'storedBytes' | 'partitions' | 'verification' | 'problems'>
 
 const totalsByRound = new WeakMap<RoundOutcome, Totals>()
 const nothing: Totals = { storedBytes: 0, partitions: { current: 0, behind: 0, diverged: 0 }, problems: [] }
@@ -84,6 +85,18 @@ function totalsOf({ catalog, problems, backlogBytes }: RoundOutcome): Totals {
       behind: countOf('behind') + countOf('reset'),
       diverged: countOf('diverged'),
     },
-    problems: [...problems, ...own],
+    verification: verificationOf(entries),
+    problems: [...problems, ...own, ...damageProblemsOf(topics)],
   }
+}
+
+function verificationOf(entries: readonly PartitionEntry[]): VerificationStatus {
+  let [sinceMs, leftBytes, damagedPartitions] = [Infinity, 0, 0]
+  for (const entry of entries) {
+    const { start, chunkedEnd, verifiedMs, pass, damaged } = entry
+    if (start < chunkedEnd) sinceMs = Math.min(sinceMs, verifiedMs ?? pass?.timeMs ?? Infinity)
+    if (pass !== undefined) leftBytes += bytesFrom(entry, pass.baseOffset) - bytesFrom(entry, pass.endOffset)
+    if (damaged !== undefined) damagedPartitions++
+  }
+  return { sinceMs: sinceMs < Infinity ? sinceMs : undefined, leftBytes, damagedPartitions }
 }

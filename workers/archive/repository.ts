@@ -4,6 +4,7 @@
  */
 import type { PointChoice } from '#core/archive/archive-api.js'
 import { isKept, numberOf, type PointHead, type PointLink, type StoredCatalog } from '#core/archive/catalog.js'
+import { newerTopicsOf } from '#core/archive/whole-topics.js'
 import type { ObjectStore } from '#core/archive/object-store.js'
 import type { Uuid } from '#core/base/bytes/uuid.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
@@ -21,6 +22,12 @@ export interface Owner {
   readonly firstNumber?: number | undefined
 }
 
+/** A whole point in which some topics are newer. Its name is that of the whole point, a plus, and that of the newest. */
+export interface JoinedCatalog extends StoredCatalog {
+  /** The points of the newer topics. */
+  readonly origins: ReadonlyMap<Uuid, StoredCatalog>
+}
+
 /** After a bucket has refused to replace the hint. */
 const skippedTouches = 30
 const gapProbes = [2, 3, 4, 8, 16, 64, 256]
@@ -33,6 +40,7 @@ export class Repository {
   listCommand = '`streambus backup list`'
   /** The catalog that was asked for last. The next one is usually its child. */
   private last: Promise<StoredCatalog | undefined> = Promise.resolve(undefined)
+  private lastJoined: JoinedCatalog | undefined
   private lastFound = -1
   private touchesToSkip = 0
 
@@ -42,10 +50,30 @@ export class Repository {
   }
 
   catalog(name: string): Promise<StoredCatalog> {
+    if (name.includes('+')) return this.joined(...(name.split('+') as [string, string]))
     const { last } = this
     const next = last.then((known) => this.objects.catalog(name, known))
     this.last = next.catch(() => last)
     return next
+  }
+
+  /** The groups stay as they were in the whole point, so that none is ahead of a topic that it has written to. */
+  async joined(wholeName: string, newestName: string): Promise<JoinedCatalog> {
+    const name = `${wholeName}+${newestName}`
+    if (this.lastJoined?.name === name) return this.lastJoined
+    const [whole, newest] = [await this.catalog(wholeName), await this.catalog(newestName)]
+    const [topics, origins] = [new Map(whole.topics), new Map<Uuid, StoredCatalog>()]
+    const points = new Map([[newest.head.number, newest]])
+    for (const [topicId, number] of newerTopicsOf(whole, newest)) {
+      const origin = points.get(number) ?? (await this.catalogAt(newest.head, number))
+      points.set(number, origin)
+      if (origin.topics.get(topicId)?.state !== 'open') continue
+      topics.set(topicId, origin.topics.get(topicId)!)
+      origins.set(topicId, origin)
+    }
+    const { schemas } = newest.head.tables ?? {}
+    const head = schemas === undefined ? whole.head : { ...whole.head, tables: { ...whole.head.tables, schemas } }
+    return (this.lastJoined = { ...whole, head, topics, origins, name })
   }
 
   /** `newest` is any later point. */
@@ -66,15 +94,15 @@ export class Repository {
 
   async claim(owner: Owner): Promise<void> {
     const sealed = sealJson(owner, this.objects.key)
-    const denial = await denialOf(this.objects.putAs('owner', sealed, 'all'))
+    const denial = await denialOf(this.objects.putAs('owner', sealed))
     if (denial === undefined) return
     if (owner.era === 0) throw denial
-    await this.objects.putAs(`owners/${owner.era}`, sealed, 'all')
+    await this.objects.putAs(`owners/${owner.era}`, sealed)
   }
 
   async publish(link: PointLink): Promise<void> {
     const key = `points/${link.era}/${link.number}`
-    const denial = await denialOf(this.objects.putAs(key, sealJson(link, this.objects.key), 'all'))
+    const denial = await denialOf(this.objects.putAs(key, sealJson(link, this.objects.key)))
     if (denial !== undefined && (await this.read<PointLink>(key))?.name !== link.name) throw denial
     await this.touch(link)
   }

@@ -18,7 +18,7 @@ import { copyNameOf, restoreCommand } from '#core/archive/restore-request.js'
 import type { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { roleText } from '#core/cluster/metadata/archive-commands.js'
 import { type RegionImage, regionOf, type RestoreJob } from '#core/cluster/metadata/archive-image.js'
-import { hasLevel9 } from '#core/cluster/metadata/feature-level.js'
+import { hasLevel9, hasLevel10 } from '#core/cluster/metadata/feature-level.js'
 import { auditTopicName, isAuditTopic } from '#core/cluster/metadata/internal-topics.js'
 import { planAccess } from './access-plan.js'
 import type { Archives } from './archives.js'
@@ -29,7 +29,7 @@ import { Leaps } from './leaps.js'
 import { listText, refusal, requireNoRestore, timeText } from './refusal.js'
 import type { Repository } from './repository.js'
 import { checkExpiries, checkScopes, checkSharedSettings, expiryOf } from './restore-retention.js'
-import { requestFor, RestoreSources, restText, type Stage } from './restore-sources.js'
+import { asWhole, requestFor, RestoreSources, restText, type Stage } from './restore-sources.js'
 import { restoreSchemas } from './stored-schemas.js'
 import { type PlannedRole, Takeover } from './takeover.js'
 import { type Fuller, type Source, TopicLives } from './topic-lives.js'
@@ -161,8 +161,13 @@ export class RestorePlanner {
     const { host, archives, request, repository } = this
     const { topics, as, from, configs, replace = false } = request
     const lives = new TopicLives(repository, latest)
-    const stages = await new RestoreSources(repository, latest, lives, request).choose()
-    const sources = stages.flatMap(({ catalog, topics: some }) => some.map((topic) => ({ topic, catalog })))
+    const stages = await new RestoreSources(repository, latest, lives, request).choose(hasLevel10(host.image()))
+    const sources = stages.flatMap(({ catalog, topics: some }) =>
+      some.map((topic): Source => {
+        const origin = catalog.origins?.get(topic.topicId)
+        return { topic, catalog: origin === undefined ? catalog : asWhole(origin) }
+      }),
+    )
     const { catalog: chosen } = stages.at(-1)!
     checkScopes(sources, request)
     const { access, rows, notes } = await planAccess(host, repository.objects, request, { chosen, latest })
@@ -304,6 +309,12 @@ export class RestorePlanner {
     const notes: string[] = []
     if (stages.some((stage) => !stage.catalog.head.isWhole && (topics === undefined || !stage.topics.every(isFinal))))
       notes.push('The point is not whole: records may be missing, and transactions may be split.')
+    if (catalog.origins !== undefined) {
+      notes.push(
+        `Point ${catalog.head.number} is the last whole one. Topics without transactions since then come from newer ` +
+          'points, and their groups and queues repeat what they have done since.',
+      )
+    }
     if (catalog.head.region.role === 'standby')
       notes.push("The point is a standby's, so groups get no offsets, or those from when it last was the primary.")
     if (takeOver === true)

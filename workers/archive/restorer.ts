@@ -192,7 +192,7 @@ export class Restorer {
     const { entries } = this.checked
     const check = async (row: Row, isAdopted: boolean): Promise<void> => {
       if (revisionOf(this.host) !== revision) return
-      // A tiered chunk was read back after its upload, and there may be terabytes of them.
+      // The brokers verify tiered chunks by themselves, and there may be terabytes of them.
       const isThere = isAdopted && (await objects.store.get(row.name, { position: 0, sizeBytes: 1 })) !== undefined
       if (!isThere) await objects.sealed(row)
     }

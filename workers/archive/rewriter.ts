@@ -1,19 +1,24 @@
 /**
  * Uploads a compacted partition again once its chunks are twice the size of its log. The new chunks replace all that
  * it had when the upload began, in one point, because a tombstone must not go before the values that it deletes.
+ * Damaged chunks are uploaded again in the same way, and by themselves unless compaction has changed their records.
  * Runs on: the archive worker of the partition's leader. Touches: the log (reads), the store.
  */
-import { bytesOf, type PartitionEntry, type PointHead, type Row } from '#core/archive/catalog.js'
+import { bytesOf, type OffsetRange, type PartitionEntry, type PointHead, type Row } from '#core/archive/catalog.js'
+import { firstLocalDamage, withDamage } from '#core/archive/damaged-ranges.js'
 import type { ArchivedEnds } from './archived-ends.js'
 import { sealBatches } from './blob-format.js'
 import { readPiece } from './log-pieces.js'
 import { type CutPartition, halfPaceOf, isCompactable, type UploadRound } from './partition-upload.js'
+import { spliceable, spliced } from './splice.js'
 
 interface Rewrite {
   readonly rows: readonly Row[]
   /** The entry when the upload began. */
   readonly before: PartitionEntry
   readonly number: number
+  /** The rows replace only damaged ones. */
+  readonly isPart: boolean
 }
 
 /** A standby that has applied one of these earlier points never needs the replaced chunks. */
@@ -36,17 +41,20 @@ export class Rewriter {
     entry: PartitionEntry,
   ): Promise<PartitionEntry> {
     const rewrite = this.finished.get(partition.partitionId)
-    if (rewrite === undefined && !this.isBusy && isDue(partition, entry)) void this.upload(round, partition, entry)
-    if (rewrite === undefined || round.number < rewrite.number + waitingPoints) return entry
+    const damage = repairableOf(partition, entry)
+    if (rewrite === undefined && !this.isBusy && (damage !== undefined || isDue(partition, entry)))
+      void this.upload(round, partition, entry, damage)
+    if (rewrite === undefined || (damage === undefined && round.number < rewrite.number + waitingPoints)) return entry
     this.finished.delete(partition.partitionId)
-    const { chunkedEnd: endOffset, floor, rewritten } = rewrite.before
-    const later = await round.objects.allChunks(entry, Math.max(entry.start, endOffset))
-    const isSameEntry = entry.floor === floor && entry.rewritten?.number === rewritten?.number
-    const fits = entry.chunkedEnd >= endOffset && (later[0]?.baseOffset ?? endOffset) >= endOffset
+    const { rows, before, isPart } = rewrite
+    const range = { baseOffset: rows[0]!.baseOffset, endOffset: rows.at(-1)!.endOffset }
+    const { endOffset } = range
+    const isSameEntry = entry.floor === before.floor && entry.rewritten?.number === before.rewritten?.number
     // A sweep may have taken objects below the horizon for garbage.
-    if (!isSameEntry || !fits || rewrite.number < parent.horizon) return entry
-    const chunks = [...rewrite.rows.filter((row) => row.endOffset > entry.start), ...later]
-    return { ...entry, pages: [], chunks, rewritten: { number: round.number, endOffset } }
+    if (!isSameEntry || entry.chunkedEnd < endOffset || rewrite.number < parent.horizon) return entry
+    if ((await spliceable(round.objects, entry, range)).endOffset !== endOffset) return entry
+    const next = withDamage(await spliced(round.objects, round.number, entry, rows), range)
+    return isPart ? next : { ...next, rewritten: { number: round.number, endOffset } }
   }
 
   /** Drops the results for partitions that this broker doesn't lead any more. */
@@ -54,32 +62,41 @@ export class Rewriter {
     for (const partitionId of this.finished.keys()) if (!isLed(partitionId)) this.finished.delete(partitionId)
   }
 
-  private async upload(round: UploadRound, { partitionId }: CutPartition, before: PartitionEntry): Promise<void> {
+  private async upload(
+    round: UploadRound,
+    { partitionId, config }: CutPartition,
+    before: PartitionEntry,
+    damage: OffsetRange | undefined,
+  ): Promise<void> {
     const { logs, objects, number } = round
     const pace = halfPaceOf(round)
     this.isBusy = true
     this.ends.pause(partitionId)
     try {
       const first = await logs.cut(partitionId)
+      const isPart = damage !== undefined && (!isCompactable(config) || first.cleanOffset <= damage.baseOffset)
+      const all = { baseOffset: before.start, endOffset: before.chunkedEnd }
+      const { baseOffset, endOffset } = isPart ? await spliceable(objects, before, damage) : all
       const rows: Row[] = []
-      for (let fromOffset = before.start; fromOffset < before.chunkedEnd; fromOffset = rows.at(-1)!.endOffset) {
+      for (let fromOffset = baseOffset; fromOffset < endOffset; fromOffset = rows.at(-1)!.endOffset) {
         const piece = await readPiece(logs, {
           partitionId,
           view: 'committed',
           fromOffset,
-          endOffset: before.chunkedEnd,
+          endOffset,
           timeMs: round.timeMs,
           pace,
         })
         rows.push({
-          ...(await objects.put(number, sealBatches(piece.parts, objects.key), 'end', pace)),
+          ...(await objects.put(number, sealBatches(piece.parts, objects.key), pace)),
           ...piece.facts,
         })
       }
       const last = await logs.cut(partitionId)
       // Otherwise one chunk may have a value from before a pass, and the next lack its tombstone.
       const isUnchanged = last.rewrites === first.rewrites && last.leaderEpoch === first.leaderEpoch
-      if (isUnchanged && last.cleanOffset <= before.chunkedEnd) this.finished.set(partitionId, { rows, before, number })
+      if (isUnchanged && rows.length > 0 && (isPart || last.cleanOffset <= endOffset))
+        this.finished.set(partitionId, { rows, before, number, isPart })
     } catch {
       // The next round tries again, and reports a failing store itself.
     } finally {
@@ -87,6 +104,13 @@ export class Rewriter {
       this.isBusy = false
     }
   }
+}
+
+/** A chunk replaces a damaged tail. */
+function repairableOf({ cut }: CutPartition, entry: PartitionEntry): OffsetRange | undefined {
+  const range = entry.state === 'current' ? firstLocalDamage(entry, cut.start) : undefined
+  if (range === undefined || range.baseOffset >= entry.chunkedEnd) return undefined
+  return { ...range, endOffset: Math.min(range.endOffset, entry.chunkedEnd) }
 }
 
 function isDue(

@@ -25,7 +25,7 @@ const lockedPauseMs = 3_600_000
 /** Every broker takes a share of the copying. */
 export async function copyObjects(archives: Archives, names: readonly string[]): Promise<void> {
   const [peer, staged] = [archives.at('peer').objects, archives.at('staged').objects]
-  await eachOf(names, 2, async (name) => staged.putAs(name, [await peer.sealed({ name })], 'end'))
+  await eachOf(names, 2, async (name) => staged.putAs(name, [await peer.sealed({ name })]))
 }
 
 export function objectsOf({ head, topics }: StoredCatalog): Set<string> {

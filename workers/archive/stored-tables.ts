@@ -3,7 +3,7 @@
  * Runs on: the archivist. Touches: the stores, the metadata.
  */
 import type { ArchiveProblem } from '#core/archive/archive-api.js'
-import type { PointHead, StoredTable, StoredTables } from '#core/archive/catalog.js'
+import { type PointHead, type StoredTable, type StoredTables, tableObjectsOf } from '#core/archive/catalog.js'
 import { changesTowards, isSettingAmong, type AccessEntryLists } from '#core/archive/access-entries.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { hasLevel6 } from '#core/cluster/metadata/feature-level.js'
@@ -72,6 +72,25 @@ export async function storeTables(
   // An empty table would make the other region delete the entries that this one could not follow.
   const known = tableNames.filter((table) => canHold(host, table) || image.rows[table].size > 0)
   return Object.fromEntries(await Promise.all(known.map(store)))
+}
+
+/** The next point stores the tables with these objects again, because their digests match nothing. */
+export function withStaleTables(head: PointHead, names: readonly string[]): PointHead {
+  if (names.length === 0) return head
+  const entries = Object.entries(head.tables ?? {})
+  const tables = entries.map(([table, one]) => [table, names.includes(one.name ?? '') ? { ...one, digest: '' } : one])
+  return { ...head, tables: Object.fromEntries(tables) as StoredTables }
+}
+
+/** Returns the objects of the point's tables that can't be read back. */
+export async function damagedTablesOf(objects: Objects, head: PointHead): Promise<string[]> {
+  const damaged: string[] = []
+  for (const name of tableObjectsOf(head)) {
+    await objects.sealed({ name }).catch((error: unknown) => {
+      if (StreamBusError.from(error).name === 'ARCHIVE_DAMAGED') damaged.push(name)
+    })
+  }
+  return damaged
 }
 
 /** Returns how the point's access entries differ from the cluster's. It downloads only the tables that differ. */

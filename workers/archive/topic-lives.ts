@@ -3,8 +3,9 @@
  * Runs on: the archivist. Touches: the store (reads).
  */
 import type { RecordCount } from '#core/archive/archive-api.js'
-import { type CatalogTopic, isFinal, isKept, type StoredCatalog, trimmed, userTopicsOf } from '#core/archive/catalog.js'
+import { type CatalogTopic, isKept, type StoredCatalog, trimmed, userTopicsOf } from '#core/archive/catalog.js'
 import { countOfTopic, recordsText } from '#core/archive/record-counts.js'
+import { isRestorable } from '#core/archive/whole-topics.js'
 import type { Uuid } from '#core/base/bytes/uuid.js'
 import { timeText } from './refusal.js'
 import type { Repository } from './repository.js'
@@ -128,7 +129,7 @@ export function lifeText(name: string, { deletedMs, isLeftOut }: Life): string {
 }
 
 function lifeIn({ topic, catalog: { head } }: Source): Life {
-  const isComplete = head.isWhole || isFinal(topic)
+  const isComplete = isRestorable(head, topic)
   return { topicId: topic.topicId, point: head.number, count: countOfTopic(topic), isComplete }
 }
 

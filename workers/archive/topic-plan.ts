@@ -14,6 +14,7 @@ import {
 } from '#core/archive/catalog.js'
 import { countOfTopic, recordsText } from '#core/archive/record-counts.js'
 import { type Configs, configsFor, copyNameOf, restoreCommand } from '#core/archive/restore-request.js'
+import { isRestorable } from '#core/archive/whole-topics.js'
 import { isTiered } from '#core/base/config/topic-config.js'
 import { checkTopicKind } from '#core/base/config/topic-kind.js'
 import { checkTiering } from '#core/base/config/topic-tiering.js'
@@ -73,7 +74,7 @@ export function copyCommand(
 }
 
 export function holdingOf({ topic, catalog: { head } }: Source): Omit<Holding, 'count'> {
-  return { point: head.number, isComplete: head.isWhole || isFinal(topic) }
+  return { point: head.number, isComplete: isRestorable(head, topic) }
 }
 
 export async function planTopic(tools: PlanTools, source: Source): Promise<TopicPlan> {

@@ -30,6 +30,7 @@ import { type CutPartition, isCompactable, maxTailRows, PartitionUpload, type Up
 import { problemOf } from './refusal.js'
 import { bytesBefore, rekeyed } from './rekey.js'
 import { Rewriter } from './rewriter.js'
+import { Scrubber } from './scrubber.js'
 import { eachOf } from './tasks.js'
 import { tieredStartOf } from './tiered-retention.js'
 
@@ -83,6 +84,7 @@ export class Uploader {
   private readonly host: ArchiveHost
   private readonly archives: Archives
   private readonly rewriter: Rewriter
+  private readonly scrubber: Scrubber
   private readonly configs = new WeakMap<TopicImage['configs'], TopicConfig>()
   private roundId = ''
   private places: CutPlace[] = []
@@ -92,6 +94,7 @@ export class Uploader {
     this.host = host
     this.archives = archives
     this.rewriter = new Rewriter(ends)
+    this.scrubber = new Scrubber(host)
   }
 
   async cut({ roundId, phase, syncs }: CutCall): Promise<void> {
@@ -165,17 +168,17 @@ export class Uploader {
         )
       })
     }
-    const results: [CutPlace, PartitionEntry, number | undefined][] = []
-    await eachOf(uploads, partitionsAtOnce, async ([place, { entry }]) => {
-      results.push([place, ...(await this.finish(round, catalog, place, entry))])
-    })
+    const results: [CutPlace, boolean, PartitionEntry, number | undefined][] = []
+    await eachOf(uploads, partitionsAtOnce, async ([place, { entry, hasTransactions }]) => {
+      results.push([place, hasTransactions, ...(await this.finish(round, catalog, place, entry))])
+    }).finally(() => this.scrubber.start(round))
     await packs.flush()
     const led = new Set(places.map(({ partitionId }) => partitionId))
     this.rewriter.keepOnly((partitionId) => led.has(partitionId))
-    const partitions = results.map(([place, entry, start]) => {
+    const partitions = results.map(([place, hasTransactions, entry, start]) => {
       const before = this.entryOf(catalog, place)
       checkInvariants(host, () => assertUpload(before, entry, place.cut, number))
-      const result = resultOf(place, before, entry, start)
+      const result = { ...resultOf(place, before, entry, start), hasTransactions }
       return rekeyNumber === 0
         ? result
         : { ...result, backlogBytes: result.backlogBytes + bytesBefore(entry, rekeyNumber) }
@@ -216,7 +219,10 @@ export class Uploader {
   ): Promise<[PartitionEntry, number | undefined]> {
     if (uploaded.state === 'diverged') return [uploaded, undefined]
     const rewritten = catalog === undefined ? uploaded : await this.rewriter.step(round, catalog.head, place, uploaded)
-    const entry = withHold(await round.objects.paged(rewritten, round.number), place)
+    const entry = withHold(
+      this.scrubber.step(place, await round.objects.paged(rewritten, round.number), round.timeMs),
+      place,
+    )
     // A shard may still go by the chunks that were replaced, and trims its log once the partition has a start.
     const isReplacing = entry.chunkedEnd < (entry.uncompactedEnd ?? 0)
     if (!place.config.isTiered || place.cut.isTiered === 0 || isReplacing) return [entry, undefined]

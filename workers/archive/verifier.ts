@@ -3,28 +3,30 @@
  * Runs on: the archivist. Touches: the store (reads).
  */
 import type { Verification } from '#core/archive/archive-api.js'
-import { bytesOf, type Catalog, type PartitionEntry, type Row, summaryOf } from '#core/archive/catalog.js'
-import type { Uuid } from '#core/base/bytes/uuid.js'
+import {
+  bytesOf,
+  type Catalog,
+  type OffsetRange,
+  type PartitionEntry,
+  type Row,
+  summaryOf,
+} from '#core/archive/catalog.js'
+import { mergedRanges } from '#core/archive/damaged-ranges.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { batchCrcMatches } from '#core/storage/log/record-batch.js'
 import { batchesIn, hasRecords } from './batches.js'
+import type { Verdict } from './found-damage.js'
 import type { Objects } from './objects.js'
 import { eachOf } from './tasks.js'
 
 const maxFaults = 100
-
-/** A partition or a table. */
-interface Place {
-  readonly text: string
-  readonly topicId?: Uuid
-}
 
 export class Verifier {
   readonly progress: { -readonly [Key in keyof Verification]: Verification[Key] } & { faults: string[] }
   isCancelled = false
   /** A failure of the store or a missing key, which says nothing about the backup. */
   failure: StreamBusError | undefined
-  readonly damagedIds = new Set<Uuid>()
+  private readonly ranges = new Map<PartitionEntry, OffsetRange[]>()
   private readonly objects: Objects
   private readonly catalog: Catalog
 
@@ -48,37 +50,45 @@ export class Verifier {
   }
 
   /** `onVerdict` is called unless the check was cancelled. */
-  async run(onVerdict?: () => void): Promise<void> {
-    const partitions = [...this.catalog.topics.values()].flatMap(({ name, topicId, partitions: entries, isInternal }) =>
-      entries.map((entry, partition) => ({ where: { text: `${name}-${partition}`, topicId }, entry, isInternal })),
+  async run(onVerdict: (verdict: Verdict) => Promise<void>): Promise<void> {
+    const partitions = [...this.catalog.topics.values()].flatMap(({ name, partitions: entries, isInternal }) =>
+      entries.map((entry, partition) => ({ where: `${name}-${partition}`, entry, isInternal })),
     )
-    await eachOf(partitions, 2, ({ where, entry, isInternal }) =>
-      this.checkPartition(where, entry, isInternal).catch((error: unknown) => this.fault(where, error)),
-    )
+    await eachOf(partitions, 2, ({ where, entry, isInternal }) => this.checkPartition(where, entry, isInternal))
+    const tables: string[] = []
     for (const [table, { name }] of Object.entries(this.catalog.head.tables ?? {})) {
-      if (name !== undefined && !this.isCancelled)
-        await this.objects.json(name).catch((error: unknown) => this.fault({ text: table }, error))
+      if (name === undefined || this.isCancelled) continue
+      await this.objects.json(name).catch((error: unknown) => {
+        tables.push(name)
+        this.fault(table, error)
+      })
     }
-    if (!this.isCancelled) onVerdict?.()
+    if (!this.isCancelled) await onVerdict({ catalog: this.catalog, ranges: this.ranges, tables })
     this.progress.doneBytes = this.progress.totalBytes
     this.progress.isDone = true
   }
 
-  private async checkPartition(where: Place, entry: PartitionEntry, isInternal: boolean): Promise<void> {
+  private async checkPartition(where: string, entry: PartitionEntry, isInternal: boolean): Promise<void> {
     if (this.isCancelled) return
     let offset = entry.start
+    const fail = (row: Row, error: unknown): undefined => {
+      this.ranges.set(entry, mergedRanges([...(this.ranges.get(entry) ?? []), row]))
+      this.fault(where, error, ` (offsets ${row.baseOffset} to ${row.endOffset - 1})`)
+      offset = Math.max(offset, row.endOffset)
+    }
     const check = async (row: Row): Promise<void> => {
-      if (this.isCancelled || this.progress.faults.length === maxFaults) return
+      if (this.isCancelled || row.endOffset <= entry.start) return
       if (row.baseOffset > offset) this.fault(where, `the offsets ${offset} to ${row.baseOffset - 1} are missing`)
-      const records = await this.checkRow(row, offset).catch((error: unknown) =>
-        this.fault(where, error, ` (offsets ${row.baseOffset} to ${row.endOffset - 1})`),
-      )
+      const records = await this.checkRow(row, offset).catch((error: unknown) => fail(row, error))
       if (!isInternal) this.progress.records += records ?? 0
       this.progress.doneBytes += row.sizeBytes
       offset = Math.max(offset, row.endOffset)
     }
-    for await (const row of this.objects.chunks(entry, entry.start)) await check(row)
-    for (const row of entry.tail) await check(row)
+    for (const page of entry.pages) {
+      const rows = this.isCancelled ? [] : await this.objects.page(page).catch((error: unknown) => fail(page, error))
+      for (const row of rows ?? []) await check(row)
+    }
+    for (const row of [...entry.chunks, ...entry.tail]) await check(row)
     if (offset < entry.end && !this.isCancelled)
       this.fault(where, `the offsets ${offset} to ${entry.end - 1} are missing`)
   }
@@ -98,14 +108,13 @@ export class Verifier {
     throw new Error(`${row.name} ends at offset ${nextOffset}, not at ${row.endOffset}`)
   }
 
-  private fault({ text, topicId }: Place, error: unknown, offsets = ''): undefined {
+  private fault(text: string, error: unknown, offsets = ''): undefined {
     const known = StreamBusError.from(error)
     if (known.name === 'ARCHIVE_UNAVAILABLE' || known.name === 'DATA_FORMAT_TOO_NEW') {
       this.failure ??= known
       this.isCancelled = true
       return
     }
-    if (topicId !== undefined) this.damagedIds.add(topicId)
     if (this.progress.faults.length < maxFaults) this.progress.faults.push(`${text}: ${known.message}${offsets}`)
   }
 }

@@ -22,6 +22,8 @@ interface EndingTransaction {
 interface Hold {
   readonly id: number
   readonly untilMs: number
+  /** The markers of these partitions don't count. */
+  readonly exceptedIds: ReadonlySet<number>
   onDrained: ((isDrained: boolean) => void) | undefined
 }
 
@@ -48,12 +50,26 @@ export class EndingTransactions {
   }
 
   /** Calls `onDrained` when the endings that have begun are over, or with false if they take too long. */
-  beginHold(id: number, steadyMs: number, forMs: number, onDrained: (isDrained: boolean) => void): void {
+  beginHold(
+    id: number,
+    steadyMs: number,
+    forMs: number,
+    onDrained: (isDrained: boolean) => void,
+    exceptedIds = new Set<number>(),
+  ): void {
     this.endHold()
     // An ending that is stuck would make every hold last as long as it may.
-    const isStuck = [...this.endings.values()].some(({ hasBegun, sinceMs }) => hasBegun && sinceMs + forMs < steadyMs)
+    const isStuck = this.undrained(exceptedIds).some(({ sinceMs }) => sinceMs + forMs < steadyMs)
     if (isStuck) onDrained(false)
-    else this.hold = { id, untilMs: steadyMs + forMs, onDrained }
+    else this.hold = { id, untilMs: steadyMs + forMs, exceptedIds, onDrained }
+  }
+
+  private undrained(exceptedIds: ReadonlySet<number>): EndingTransaction[] {
+    const isExcepted = ({ partitionIds }: Transaction): boolean =>
+      exceptedIds.size > 0 && [...partitionIds].every((partitionId) => exceptedIds.has(partitionId))
+    return [...this.endings].flatMap(([transaction, ending]) =>
+      ending.hasBegun && !isExcepted(transaction) ? ending : [],
+    )
   }
 
   /** Returns whether that hold has lasted. */
@@ -72,7 +88,7 @@ export class EndingTransactions {
   private reviewHold(steadyMs: number): void {
     const { hold } = this
     if (hold !== undefined && hold.untilMs <= steadyMs) return this.endHold()
-    if (hold?.onDrained === undefined || [...this.endings.values()].some(({ hasBegun }) => hasBegun)) return
+    if (hold?.onDrained === undefined || this.undrained(hold.exceptedIds).length > 0) return
     hold.onDrained(true)
     hold.onDrained = undefined
   }

@@ -92,6 +92,8 @@ const messages = {
    * have all of theirs. With `endsAll` it first aborts the open transactions, and holds back nothing that is decided.
    */
   hold: { api: 0x1_0208, request: struct({ id: i64, forMs: i32, endsAll: bool }), response: bool },
+  /** Like `hold`, but it doesn't wait for the markers of these partitions. It needs feature level 10. */
+  holdExcept: { api: 0x1_020a, request: struct({ id: i64, forMs: i32, partitionIds: list(i32) }), response: bool },
   /** Answers whether that hold has lasted until now. */
   release: { api: 0x1_0209, request: struct({ id: i64 }), response: bool },
 

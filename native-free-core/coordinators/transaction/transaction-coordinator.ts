@@ -38,6 +38,7 @@ const names = [
   'takePendingMarkers',
   'marked',
   'hold',
+  'holdExcept',
   'release',
 ] as const
 type Name = (typeof names)[number]
@@ -378,6 +379,10 @@ export class TransactionCoordinator implements Machine, Handlers {
     if (open.length > abortsPerHold) return call.reply(false)
     if (endsAll) this.endings.beginAll()
     this.endings.beginHold(id, this.steadyMs, forMs, (isDrained) => call.reply(isDrained))
+  }
+
+  holdExcept({ id, forMs, partitionIds }: Asked<'holdExcept'>, call: Call<Answered<'holdExcept'>>): void {
+    this.endings.beginHold(id, this.steadyMs, forMs, (isDrained) => call.reply(isDrained), new Set(partitionIds))
   }
 
   release({ id }: Asked<'release'>, call: Call<Answered<'release'>>): void {

@@ -13,6 +13,7 @@ import { maxMessageBytesOf } from '#core/frontend/requests/batch-size.js'
 import { brokerSender, payerOf } from '#core/frontend/shards/sender.js'
 import { type KeyTarget, noIndex, type OnKeyAnswer } from '#core/frontend/keys/key-index.js'
 import type { FromKeys, IndexedPartition, KeysSettings, ToKeys } from '#core/frontend/workers/key-messages.js'
+import { accessOf } from '#core/cluster/metadata/archive-image.js'
 import type { MetadataImage, PartitionPlace, TopicImage } from '#core/cluster/metadata/metadata-image.js'
 import type { FrontEndWorker, WorkerFleet } from './worker-fleet.js'
 
@@ -104,7 +105,7 @@ export class KeysProxy implements KeyTarget {
   private whyNotIndexed(partitionId: number): StreamBusError {
     const topic = this.options.image().partitionById(partitionId)?.topic
     if (topic === undefined) return new StreamBusError('UNKNOWN_TOPIC_ID', `there is no partition id ${partitionId}`)
-    if (topic.archive?.state === 'restoring')
+    if (accessOf(this.options.image(), topic) === 'restoring')
       return new StreamBusError('TOPIC_RESTORING', `${topic.name} is being restored`)
     return modeOf(topic) === 'none'
       ? noIndex(topic.name)
@@ -142,7 +143,7 @@ export class KeysProxy implements KeyTarget {
     const image = this.options.image()
     const mode = modeOf(place.topic)
     const holding = replicaRoleOf(image, place, holder)
-    if (place.topic.archive?.state === 'restoring') return undefined
+    if (accessOf(image, place.topic) === 'restoring') return undefined
     if (mode === 'none' || holding === 'none' || holding === 'incoming') return undefined
     const { partitionId, partition, setId, leaderEpoch } = place.partition
     const set = setId === undefined ? undefined : image.cluster?.sets[setId]

@@ -3,7 +3,13 @@
  * Runs on: main. Touches: the client, stdout.
  */
 import type { ArchiveStatus, PointChoice, PointSummary } from '#core/archive/archive-api.js'
-import { archiveProblemsOf, archiveStateText, keysText, isBacklogKnown } from '#core/archive/archive-summary.js'
+import {
+  archiveProblemsOf,
+  archiveStateText,
+  keysText,
+  isBacklogKnown,
+  verificationText,
+} from '#core/archive/archive-summary.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { bytesText, countText, spanText } from '#core/base/text/quantities.js'
 import {
@@ -50,6 +56,7 @@ function factsOf(archive: ArchiveStatus): [string, string][] {
     ['stored', bytesText(archive.storedBytes)],
     ['backlog', isKnown ? bytesText(archive.backlogBytes) : 'not known while backups fail'],
     ['partitions', isKnown ? partitions.map(([state, count]) => `${countText(count)} ${state}`).join(', ') : undefined],
+    ['verified', verificationText(archive)],
     ['missing', missingObjects > 0 ? countOf(missingObjects, 'object') : undefined],
     ['restoring', restore && `${namesText(restore.topics)}: ${restoreText(restore)}`],
   ]
@@ -138,9 +145,7 @@ export function verifyBackup(invocation: Invocation, { at }: { at?: PointChoice 
         ? `is intact: ${countOf(records, 'record')}, ${bytesText(totalBytes)}`
         : `is damaged: ${countOf(faults.length, 'fault')}`
     const remedy = 'Put those objects back from a copy. Otherwise, verify earlier points with --at POINT.'
-    const repairs = repairable.map(
-      (name) => `The brokers still have ${name}. To upload it again, run \`streambus backup reset ${name}\`.`,
-    )
+    const repairs = repairable.map((name) => `The brokers still have ${name}, and are uploading it again.`)
     printSentences(invocation, faults.length === 0 ? [] : [...faults, remedy, ...repairs])
     printOutcome(invocation, `${pointText(point)} ${verdict}`, { ...check })
     return faults.length === 0

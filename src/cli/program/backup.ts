@@ -90,7 +90,7 @@ function addRepairs(backup: Command, environment: CliEnvironment): void {
   const reset = backup
     .command('reset')
     .argument('<TOPIC>')
-    .description('archive a diverged or damaged topic again, as it is now')
+    .description('archive a diverged topic again, as it is now')
     .option(...yes)
     .action(async (topic, options, command) =>
       (await upkeep()).resetTopic(invocationOf(command, environment), topic, options),

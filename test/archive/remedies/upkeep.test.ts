@@ -62,33 +62,34 @@ describe('the upkeep of an archive', () => {
       .and.include("can't be undeleted afterwards: gone")
   })
 
-  it('keeps damage in sight until the topic is uploaded again, or its objects are back', async () => {
+  it('keeps damage in sight until the brokers have uploaded the records again, or its objects are back', async () => {
     one = await stage.start('one')
-    for (const name of ['orders', 'carts', 'doomed', 'clicks']) {
+    for (const name of ['orders', 'carts', 'clicks']) {
       await one.admin.createTopic({ name, configs: name === 'clicks' ? tiered : {} })
       await one.write(name, 0, name === 'clicks' ? 200 : 5, 1000, () => ({ key: `key of ${name}` }))
     }
     await one.tier('clicks', 100)
     await type(one, 'backup forget --before 0s --yes')
-    for (const name of ['orders', 'carts', 'doomed']) damage(archive, `key of ${name}`)
+    for (const name of ['orders', 'carts']) damage(archive, `key of ${name}`)
     const repair = damage(archive, 'key of clicks')
     const verified = await type(one, 'backup verify', 1)
     expect(verified.text).to.include('(offsets 0 to 4)').and.not.include('still have clicks')
-    expect((await type(one, 'topic delete doomed --yes')).text)
-      .to.include('warning: topic doomed has a damaged backup')
-      .and.not.include('undelete')
-    await follow('To upload it again', verified)
-    await until(() => !JSON.stringify(one.status().problems).includes('carts'))
-    const status = await typeUntil(one, 'backup status', 'The backup of orders is damaged')
-    await follow('Upload it again with', await typeUntil(one, 'backup status', 'reset orders'))
+    expect(verified.text).to.include('The brokers still have carts, and are uploading it again')
+    await until(() => one.status().verification.damagedPartitions === 1)
+    const status = await typeUntil(one, 'backup status', 'The backup of clicks is damaged')
     expect(status.exitCode).to.equal(1)
     await type(one, 'backup reset clicks --yes', 1)
     repair()
     await one.point()
-    expect((await follow('Put its objects back', status)).text).to.include('is intact: 210 records')
+    expect((await follow('Put its other objects back', status)).text).to.include('is intact: 210 records')
     await until(() => one.status().problems.length === 0)
     await type(one, 'restore --topics orders,carts --replace --yes')
     expect([await valuesOf(one, 'orders'), await valuesOf(one, 'carts')]).to.deep.equal([range(5), range(5)])
+    damage(archive, 'key of clicks')
+    await type(one, 'backup verify', 1)
+    expect((await type(one, 'topic delete clicks --yes')).text)
+      .to.include('warning: topic clicks has a damaged backup')
+      .and.not.include('undelete')
   })
 
   it('names lost objects, and verifies an earlier point', async () => {

@@ -95,6 +95,10 @@ const cuts: Readonly<Record<string, Canary>> = {
     return real(steadyMs)
   }),
   'hold-is-not-confirmed': around(ClusterCut, 'release', (_cut, real, id) => real(id).then(() => true)),
+  'topics-are-whole-without-the-hold': around(PointWriter, 'factsOf', (_writer, real, ...args) => ({
+    ...real(...args),
+    hasTransacted: () => false,
+  })),
   'groups-are-cut-last': around(ClusterCut, 'cut', (_cut, real, options) => real(options, 'records', 'groups')),
   'forks-are-not-held': around(ForkHolds, 'queueFor', () => undefined),
   'cut-at-the-stable-offset': around(PartitionUpload, 'run', (upload, real, isOverdue) => {

@@ -61,7 +61,7 @@ export class ArchiveCluster {
     this.name = name
     this.time = around.time
     this.stores = around.stores
-    this.settings = { ...urls, archiveIntervalMs: 1000, backupRetentionMs: retentionMs }
+    this.settings = { ...urls, archiveIntervalMs: 1000, backupRetentionMs: retentionMs, scrubIntervalMs: 8000 }
     this.state = new MetadataState(image ?? new MetadataImage({ ...empty, clusterId: this.time.newId(), cluster }))
     this.coordinators = new ModelCoordinators(this)
     for (const brokerId of image === undefined ? brokerIds : []) this.join(brokerId)

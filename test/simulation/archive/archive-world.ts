@@ -88,7 +88,7 @@ export class ArchiveWorld {
     const sourceId = this.sourceIds.get(cluster.name + topicId)
     const { name, archive } = cluster.image.topicById(topicId)!
     if (!this.sourceIds.delete(cluster.name + topicId) || archive?.state === 'deleting') return
-    const point = this.points.points.get(cluster.image.archive!.restore!.point.name)
+    const point = this.points.named(cluster.image.archive!.restore!.point.name)
     this.copies.opened(cluster, name, point, point.catalog.topics.get(sourceId))
     this.time.count('restored topics')
   }

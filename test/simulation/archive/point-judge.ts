@@ -4,6 +4,7 @@
  * Runs on: the process that simulates.
  */
 import { groupsTopicName, isKept } from '#core/archive/catalog.js'
+import { lastWholeOf, newerTopicsOf } from '#core/archive/whole-topics.js'
 import { committedPieces } from '#workers/archive/committed-batches.js'
 import { storedOffsets } from '#workers/archive/group-offsets.js'
 import { Objects } from '#workers/archive/objects.js'
@@ -93,6 +94,7 @@ export class PointJudge {
     this.points.set(name, point)
     for (const topic of catalog.topics.values()) await this.readTopic(objects, point, topic)
     if (head.isWhole) this.checkWhole(point)
+    else if (head.wholeTopics !== undefined) this.checkWholeTopics(point)
     this.checkHorizon(point)
     this.lastJudged.set(cluster, point)
     this.checkKept(cluster)
@@ -100,6 +102,33 @@ export class PointJudge {
     const isSourceKept = job?.point.archiveId !== head.archiveId || isKept(head, job.point.number)
     this.time.require(isSourceKept, () => `${label} gives up the point that is being restored`)
     this.time.count(head.isWhole ? 'whole points' : 'other points')
+  }
+
+  /** The point that a restore names. It may be a whole one that is joined with newer topics. */
+  named(name: string) {
+    const [whole, newest] = name.split('+').map((one) => this.points.get(one))
+    if (newest === undefined) return whole
+    const [topics, records] = [new Map(whole.catalog.topics), new Map(whole.records)]
+    for (const [topicId, number] of newerTopicsOf(whole.catalog, newest.catalog)) {
+      let origin = newest
+      while (origin.head.number > number) origin = origin.parent
+      if (origin.catalog.topics.get(topicId)?.state !== 'open') continue
+      topics.set(topicId, origin.catalog.topics.get(topicId))
+      records.set(topicId, origin.records.get(topicId))
+    }
+    return { ...whole, label: `${whole.label}, joined with ${newest.label},`, catalog: { topics }, records }
+  }
+
+  /** Both the topics that a point calls whole and its joined point must pass for a whole point. */
+  private checkWholeTopics(point): void {
+    const { head, catalog, label } = point
+    const topics = new Map([...catalog.topics].filter(([, topic]) => lastWholeOf(head, topic) === head.number))
+    this.checkWhole({ ...point, label: `the whole part of ${label}`, catalog: { topics } })
+    this.time.count(topics.size > 0 ? 'points with whole topics' : 'points without whole topics')
+    let whole = point
+    while (whole !== undefined && whole.head.number > head.lastWhole) whole = whole.parent
+    if (whole === undefined || newerTopicsOf(whole.catalog, catalog).size === 0) return
+    this.checkWhole(this.named(`${whole.catalog.name}+${catalog.name}`))
   }
 
   private async readTopic(objects: Objects, point, topic): Promise<void> {

@@ -21,7 +21,7 @@ describe('a new key', () => {
     const before = new Objects(store, oldKey)
     const chunks = []
     for (let offset = 0; offset < rowsPerPage + 3; offset++) {
-      const ref = await before.put(1, sealBatches([Buffer.from(String(offset))], oldKey), 'all')
+      const ref = await before.put(1, sealBatches([Buffer.from(String(offset))], oldKey))
       chunks.push({ ...ref, baseOffset: offset, endOffset: offset + 1, maxTimeMs: 0, records: 1 })
     }
     let entry = await before.paged({ ...emptyEntry, start: 2, chunks }, 2)

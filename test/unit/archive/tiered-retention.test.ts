@@ -61,7 +61,7 @@ describe('the retention of a tiered partition', () => {
 
     /** 0.18 stored neither counts nor the times of uploads. */
     async function oldChunk(batches: Uint8Array[]): Promise<Row> {
-      const { name } = await objects.put(1, sealBatches(batches, undefined), 'all')
+      const { name } = await objects.put(1, sealBatches(batches, undefined))
       return chunk(0, 10, { name, maxTimeMs: -1, records: undefined })
     }
 
