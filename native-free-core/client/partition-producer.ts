@@ -8,8 +8,11 @@
  *
  * Retries preserve order. At most five batches are in flight, always the oldest. After a refusal, nothing is sent until
  * every batch in flight is answered; then they are resent one by one, oldest first. The broker detects duplicates by
- * sequence number, and remembers five batches. If the oldest batch is refused for its sequence, neither it nor any
- * later batch is in the log, so they all take a new producer id and are renumbered.
+ * sequence number, and remembers five batches.
+ *
+ * If the oldest batch is refused for its sequence, and all its attempts were refused, neither it nor any later batch can
+ * reach the log. They all take a new producer id and are renumbered. A batch that is in doubt never does, because a
+ * frozen broker could still store its earlier attempt. It keeps its number, and asks the partition to skip the gap.
  *
  * A batch that is too large for the topic is split in two and keeps its sequence numbers, and later batches are kept as
  * small. A record that is too large by itself ends up alone in a batch and fails.
@@ -21,7 +24,9 @@
  */
 import { assert } from '#core/base/errors/assert.js'
 import { BatchRefusalError } from '#core/base/errors/batch-refusal-error.js'
+import { leavesDoubt } from '#core/base/errors/may-be-stored.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { SequenceMark, withSequenceMark } from '#core/storage/log/record-batch.js'
 import type { BatchOptions, HeaderBytes } from '#core/storage/log/record-batch-builder.js'
 import { type BackoffOptions, backoffMs, retryBackoff } from './backoff.js'
 import { BatchGrowth, grownBatchBytes } from './batch-growth.js'
@@ -33,6 +38,8 @@ export const maxBatchesInFlight = 5
 /** The maximum size of one record's lengths, deltas and attributes. */
 const recordOverheadBytes = 32
 const maxSequence = 0x7fff_ffff
+/** A partition remembers a silent producer for at least this long. It is fixedLimits.activeProducerMs. */
+const rememberedMs = 300_000
 
 export interface ProducerIdentity {
   readonly producerId: number
@@ -206,11 +213,18 @@ export class PartitionProducer {
     this.limitBytes = this.options.batchBytes
   }
 
+  /** Another cluster may have a copy of what the last one stored, and wouldn't recognise it. */
+  failInDoubt(error: StreamBusError): void {
+    this.disconnected(error)
+    for (const batch of this.batches.filter(({ isInDoubt }) => isInDoubt)) this.finish(batch, error)
+  }
+
   setIdentity(identity: ProducerIdentity): void {
     assert(this.inFlightCount === 0, 'a producer id is changed while batches are in flight')
     this.identity = identity
     this.storedSequence = 0
     this.isInDoubt = false
+    for (const batch of this.batches) batch.isInDoubt = batch.skipsGap = false
     this.renumber()
   }
 
@@ -257,6 +271,7 @@ export class PartitionProducer {
     // Avoid a spread here. V8 keeps its result until a full GC, along with objects that a young-generation GC would
     // free.
     batch.bytes = batch.builder.finish({ producerId, producerEpoch, baseSequence, isTransactional, codec, compress })
+    if (batch.skipsGap) withSequenceMark(batch.bytes, SequenceMark.skipsGap)
   }
 
   sent(batch: ProduceBatch): void {
@@ -274,6 +289,8 @@ export class PartitionProducer {
     this.refusalCount = 0
     this.retryAtMs = 0
     batch.baseOffset = baseOffset
+    // The partition has taken these very records for the sequence, so it has no attempt with others.
+    if (baseOffset >= 0 && batch.baseSequence >= 0) batch.isInDoubt = false
     this.storedSequence = sequenceAfter(this.storedSequence, batch.builder.recordCount)
     this.finish(batch, undefined)
     this.mayHaveOvertaken = this.batches[0]?.state === 'in flight' ? this.batches[0] : undefined
@@ -282,13 +299,14 @@ export class PartitionProducer {
   /** Handles an error response from the broker. `random` is in [0, 1). */
   refused(batch: ProduceBatch, error: StreamBusError, nowMs: number, random: number): void {
     if (batch.state !== 'in flight') return
+    if (leavesDoubt(error)) this.doubt(batch)
     // The broker doesn't recognise a part of a batch that it has stored, but it has gone past that part's sequence.
     const isStoredPart = batch.isChanged && error instanceof BatchRefusalError && error.isPast(batch.baseSequence)
     if (isStoredPart || error.name === 'DUPLICATE_SEQUENCE_NUMBER') return this.acknowledged(batch, -1)
     this.inFlightCount--
     batch.state = 'queued'
     this.lastRefusal = error
-    if (isSequenceError(error)) return this.refusedForSequence(batch, nowMs, random)
+    if (isSequenceError(error)) return this.refusedForSequence(batch, error, nowMs, random)
     if (error.name === 'MESSAGE_TOO_LARGE') return this.refusedForSize(batch, error)
     const isForContent = error.name === 'INVALID_RECORD' || error.name === 'INVALID_TIMESTAMP'
     if (isForContent && !this.identity?.isTransactional) return this.refusedForContent(batch, error)
@@ -297,9 +315,21 @@ export class PartitionProducer {
     this.retryLater(nowMs, random)
   }
 
-  private refusedForSequence(batch: ProduceBatch, nowMs: number, random: number): void {
+  /** Notes that the batch's latest attempt has no certain outcome. In a transaction, only that of the commit counts. */
+  doubt(batch: ProduceBatch): void {
+    batch.isInDoubt ||= batch.state === 'in flight' && !this.identity?.isTransactional
+  }
+
+  private refusedForSequence(batch: ProduceBatch, error: StreamBusError, nowMs: number, random: number): void {
     if (batch !== this.batches[0] || batch === this.mayHaveOvertaken) return
     if (this.hasGap && !this.isInDoubt) return
+    if (batch.isInDoubt) {
+      // An older broker skips no gap. After a long time, the partition may have stored the batch and forgotten it.
+      if (batch.skipsGap || nowMs - batch.createdAtMs >= rememberedMs) return this.finish(batch, error)
+      batch.skipsGap = true
+      batch.bytes = undefined
+      return
+    }
     // Ask for the first new id at once, but back off if the refusals repeat.
     if (this.refusalCount++ > 0) this.waitBeforeRetry(nowMs, random)
     this.identity = undefined
@@ -361,14 +391,17 @@ export class PartitionProducer {
    */
   disconnected(error: StreamBusError): void {
     if (this.inFlightCount > 0) this.isInDoubt = true
-    for (const batch of this.batches) if (batch.state === 'in flight') batch.state = 'queued'
+    for (const batch of this.batches) {
+      this.doubt(batch)
+      batch.state = 'queued'
+    }
     this.inFlightCount = 0
     this.retryAtMs = 0
     this.refusalCount = 0
     this.lastRefusal = error
   }
 
-  /** Fails the batches that are past their deadline. The broker may or may not have stored those that were sent. */
+  /** Fails the batches that are past their deadline. */
   expire(nowMs: number): void {
     const { open } = this
     if (open !== undefined && open.deadlineMs <= nowMs) this.seal()
@@ -399,9 +432,8 @@ export class PartitionProducer {
 
   private finish(batch: ProduceBatch, error: StreamBusError | undefined): void {
     this.batches.splice(this.batches.indexOf(batch), 1)
-    batch.state = 'done'
-    batch.error = error
-    batch.bytes = undefined
+    if (error !== undefined) this.doubt(batch)
+    batch.end(error)
     this.onDone(batch, this)
     this.pool.give(batch.builder)
     const { whole } = batch

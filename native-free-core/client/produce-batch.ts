@@ -5,6 +5,7 @@
  * Runs on: clients, browsers. Touches: the builders of its records.
  */
 import { encodeUtf8 } from '#core/base/bytes/utf8.js'
+import { mayBeStored } from '#core/base/errors/may-be-stored.js'
 import type { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { batchHeaderBytes, RecordBatchView, RecordReader } from '#core/storage/log/record-batch.js'
 import { RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'
@@ -60,6 +61,10 @@ export class ProduceBatch {
   bytes: Uint8Array | undefined
   baseSequence = -1
   attemptCount = 0
+  /** Whether an attempt may be in the log, or may still get there. */
+  isInDoubt = false
+  /** Whether it asks the partition to skip the sequences that are missing before it. */
+  skipsGap = false
   /** The batch's offset in the log, or -1 if it is unknown. */
   baseOffset = -1
   error: StreamBusError | undefined
@@ -134,6 +139,14 @@ export class ProduceBatch {
     return this.fates ?? Array.from({ length: this.recordCount }, (_, index) => index)
   }
 
+  /** Sets the outcome. An earlier attempt that is in doubt had the records that were taken out, too. */
+  end(error: StreamBusError | undefined): void {
+    this.state = 'done'
+    this.bytes = undefined
+    this.error = error && this.isInDoubt ? mayBeStored(error) : error
+    if (this.isInDoubt) this.fates = this.fates?.map((fate) => (typeof fate === 'number' ? fate : mayBeStored(fate)))
+  }
+
   /** Returns two halves that replace this batch. Its builder must have at least two records. */
   divide(pool: BuilderPool): [ProduceBatch, ProduceBatch] {
     const whole = this.whole ?? this
@@ -148,6 +161,7 @@ export class ProduceBatch {
       piece.recordCount = piece.fates.length
       piece.memoryBytes = piece.builder.sizeBytes
       piece.state = 'queued'
+      piece.isInDoubt = this.isInDoubt
       return piece
     }
     const halves: [ProduceBatch, ProduceBatch] = [pieceOf(0, middle), pieceOf(middle)]

@@ -321,6 +321,8 @@ export class BatchSender {
   }
 
   refused(slot: Slot, batch: ProduceBatch, error: StreamBusError): void {
+    // A connection that has ended fails its requests with its own reason, which says nothing about the batch.
+    if (!slot.connection.isReady) slot.producer.doubt(batch)
     slot.producer.refused(batch, error, Date.now(), Math.random())
     if (error.name === 'UNKNOWN_TOPIC_ID') this.listener.partitionUnknown(slot)
     else if (error.retriable) this.listener.refusedForNow(error)
@@ -344,6 +346,7 @@ export class BatchSender {
     this.sharedIdentity = undefined
     for (const slot of this.slots) {
       slot.partitionId = -1
+      slot.producer.failInDoubt(new StreamBusError('NETWORK_EXCEPTION', 'another cluster answers at the address'))
       slot.producer.restart()
     }
   }

@@ -14,8 +14,8 @@ const { captureStackTrace } = Error as { captureStackTrace?: (error: object, abo
  */
 export function withCallerStack(error: unknown): unknown {
   if (!StreamBusError.is(error) || captureStackTrace === undefined) return error
-  const { name, message, cause, remedy, retriable } = error
-  const copy = withReason(new StreamBusError(name, message, { cause, remedy, retriable }), error)
+  const copy = withReason(new StreamBusError(error.name, error.message, error), error)
+  if (error.mayBeStored) Object.assign(copy, { mayBeStored: true })
   captureStackTrace(copy, withCallerStack)
   return copy
 }

@@ -2,6 +2,7 @@
  * Connects to a broker and creates producers, consumers and admins that share the connection.
  * Runs on: main thread of clients, browsers. Touches: the connection.
  */
+import { mayBeStored } from '#core/base/errors/may-be-stored.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { Admin } from './admin.js'
 import { addAsyncDispose } from './async-dispose.js'
@@ -247,7 +248,7 @@ export class Client {
     const closing = Array.from(this.producers, (producer) => {
       // Each producer gets its own signal, because Node.js warns when a signal has more than ten listeners.
       const timeout = new AbortController()
-      const timer = setTimeout(() => timeout.abort(error), timeoutMs)
+      const timer = setTimeout(() => timeout.abort(mayBeStored(error)), timeoutMs)
       return producer.close({ signal: timeout.signal }).finally(() => clearTimeout(timer))
     })
     const closed = await Promise.allSettled(closing)

@@ -12,6 +12,7 @@ import type { ByteWriter } from '#core/base/bytes/byte-writer.js'
 import { backoffMs, retryBackoff } from '#core/client/backoff.js'
 import { ClientSession, type ResponseHandler } from '#core/client/client-session.js'
 import type { ErrorName } from '#core/base/errors/error-table.js'
+import { leavesDoubt, mayBeStored } from '#core/base/errors/may-be-stored.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { Decompress } from '#core/storage/log/record-batch.js'
 import {
@@ -549,7 +550,10 @@ export class Connection {
             throw error
           }
         },
-        failed: (error) => waiter.reject(error),
+        failed: (error) => {
+          const isInDoubt = call.api === Api.PutKey && (!this.isReady || leavesDoubt(error))
+          waiter.reject(isInDoubt ? mayBeStored(error) : error)
+        },
       })
       return undefined
     }, signal)
@@ -605,7 +609,7 @@ function closedError(): StreamBusError {
 
 function mayRepeat(error: unknown, isRepeatable: boolean): boolean {
   if (!StreamBusError.is(error)) return false
-  return notDoneErrors.has(error.name) || (isRepeatable && unknownOutcomeErrors.has(error.name))
+  return (notDoneErrors.has(error.name) && !error.mayBeStored) || (isRepeatable && unknownOutcomeErrors.has(error.name))
 }
 
 function settleUnanswered(handler: ResponseHandler, error: Error | undefined): void {

@@ -4,6 +4,7 @@
  */
 import type { ProduceBatch } from '#core/client/produce-batch.js'
 import { withReason } from '#core/base/errors/error-reasons.js'
+import { mayBeStored } from '#core/base/errors/may-be-stored.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { RecordMetadata } from './producer-options.js'
 
@@ -56,9 +57,16 @@ export class SendGroup {
     })
   }
 
-  private failure(first: StreamBusError, index: number, errors: readonly unknown[]): StreamBusError {
+  private failure(
+    first: StreamBusError,
+    index: number,
+    errors: readonly (StreamBusError | undefined)[],
+  ): StreamBusError {
     const failedCount = errors.filter((error) => error !== undefined).length
     const message = `${failedCount} of ${errors.length} records failed, first number ${index}: ${first.message}`
-    return withReason(new StreamBusError(first.name, message, { cause: first, remedy: first.remedy }), first)
+    const failure = withReason(new StreamBusError(first.name, message, { cause: first, remedy: first.remedy }), first)
+    if (!first.mayBeStored && errors.some((error) => error?.mayBeStored)) return mayBeStored(failure)
+    // A program that sent all of them again would repeat those that are stored.
+    return first.mayBeStored || failedCount < errors.length ? Object.assign(failure, { mayBeStored: true }) : failure
   }
 }

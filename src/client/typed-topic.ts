@@ -120,7 +120,7 @@ export class TypedTopic<Value, Key> {
     return await (await loadKeys()).getEntry<Value, Key>(this, key, options)
   }
 
-  /** Writes the value of a key. It isn't sent again after a lost connection: read the key to see if it was stored. */
+  /** Writes the value of a key. It isn't sent again, so after an error with `mayBeStored`, read the key. */
   async put(key: Key, value: Value, options?: PutOptions): Promise<{ offset: number }> {
     const encoded = this.encodeOne('value', this.codecs.value, value)
     return await (await loadKeys()).put<Value, Key>(this, key, encoded, options)

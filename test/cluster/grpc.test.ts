@@ -37,6 +37,24 @@ describe('gRPC in a cluster', () => {
     expect(await retried(() => clients[1]!.read(topic))).to.have.length(15)
   })
 
+  it('refuses stale marks at every broker, also at those that forward the batch', async () => {
+    const { producer } = await retried(() => clients[0]!.ask('InitTransactions', { transactionalId: 'stale' }))
+    await clients[0]!.ask('CreateTopic', { name: 'stale', partitions: 1, replicationFactor: 1 })
+    const send = (client: GrpcClient, value: string) =>
+      retried(() =>
+        client.all(
+          'Produce',
+          { open: { topic: 'stale', producer } },
+          { append: { partitionCount: 1, records: [{ value }] } },
+        ),
+      )
+    for (const client of clients) {
+      await until(async () => (await failureOf(client.read('stale'))).status === 0)
+      await send(client, 'first')
+      expect((await failureOf(send(client, 'other'))).message).to.contain('has stored other records')
+    }
+  })
+
   it('gives the gRPC addresses of all brokers at each of them', async () => {
     const all = [0, 1, 2].map((id) => cluster.broker(id).grpcAddress)
     for (const client of clients) {

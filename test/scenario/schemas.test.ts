@@ -152,6 +152,14 @@ describe('the schema registry', () => {
     expect(await registry.add('person', record('Person'))).to.include({ id: id + 1, version: 1 })
   })
 
+  it('refuses a misspelt field of a change, unless it is empty or false', async () => {
+    expect((await registry.add('typo', order, { schematype: 'JSON' })).message).to.include('"schematype"')
+    expect(await registry.add('typo', order, { unknown: null })).to.include({ version: 1 })
+    expect((await registry.ask('PUT /mode/typo', { mode: 'READONLY', force: true })).message).to.include('"force"')
+    expect((await registry.ask('DELETE /subjects/typo?dryRun=true')).message).to.include('"dryRun"')
+    expect(await registry.ask('DELETE /subjects/typo?recursive=false')).to.deep.equal([1])
+  })
+
   it('refuses by name what it lacks, and what is too large', async () => {
     expect((await registry.add(':.dev:a', order)).message).to.include('context')
     expect((await registry.add('a', order, { ruleSet: { domainRules: [{ name: 'encrypt' }] } })).message).to.include(

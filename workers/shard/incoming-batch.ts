@@ -43,6 +43,11 @@ export class IncomingBatch implements BatchFacts {
     return this.isTransactional ? this.view.getInt32(this.at + BatchLayout.leaderEpochAt) : -1
   }
 
+  /** Call it only for a batch that is known to have a whole header. */
+  get sequenceMark(): number {
+    return this.view.getInt32(this.at + BatchLayout.leaderEpochAt)
+  }
+
   /** Reads the header without checking it. Use it only for a batch that a broker wrote. */
   readHeader(): void {
     const { view, at } = this

@@ -25,6 +25,11 @@ export class StreamBusError extends Error {
   readonly code: number
   readonly retriable: boolean
   readonly remedy: string
+  /**
+   * True if a write has failed, but some or all of it may be stored, now or later. Sending it again could store it
+   * twice. If this is absent, nothing of it is stored.
+   */
+  declare readonly mayBeStored?: boolean
   /** @internal Tells apart errors with the same name. See error-reasons.ts. */
   declare readonly reason?: ErrorReason
   /** @internal */

@@ -47,7 +47,7 @@ export class HotStream {
     characters += state.source?.key.length ?? 0
     for (const { id } of producers) characters += id.length
     for (const { key } of forks) characters += key.length
-    return 800 + 12 * this.starts.length + 120 * (producers.length + forks.length) + 2 * characters
+    return 800 + 12 * this.starts.length + 190 * producers.length + 120 * forks.length + 2 * characters
   }
 
   headerFor({ state, producers, forks }: Stream): StreamHeader {

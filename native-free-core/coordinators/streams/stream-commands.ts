@@ -22,7 +22,10 @@ export interface CreateStream extends Content, Lifetime {
   readonly fork?: ForkOrigin | undefined
 }
 
-/** Outcomes: appended, repeated, closed, wrongType, staleSeq, staleEpoch, epochNotAtZero, gap, deleted, missing. */
+/**
+ * Outcomes: appended, repeated, closed, wrongType, staleSeq, staleEpoch, epochNotAtZero, gap, reused, deleted,
+ * missing.
+ */
 export interface AppendToStream extends Content {
   readonly kind: 'append'
   /** Required with messages. */
@@ -31,6 +34,8 @@ export interface AppendToStream extends Content {
   readonly producer?: ProducerClaim | undefined
   /** The stream counts as missing unless it has this `firstOffset`: for the later chunks of one body. */
   readonly firstOffset?: number | undefined
+  /** Of the request, and above 0. It is set with a producer, from feature level 10 on, and needs `traceHeaders`. */
+  readonly checksum?: number | undefined
 }
 
 /** Outcomes: found, deleted, missing. */
@@ -73,6 +78,8 @@ export type Verdict =
   | 'staleEpoch'
   | 'epochNotAtZero'
   | 'gap'
+  /** The producer has used the sequence for other data. */
+  | 'reused'
 
 export interface StreamVerdict {
   readonly kind: Verdict

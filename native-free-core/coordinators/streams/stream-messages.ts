@@ -33,6 +33,7 @@ export const requestLayout = struct<commands.StreamRequest>({
       producer: optional(struct<ProducerClaim>(record.claimFields)),
       firstOffset: optional(count),
       ...content,
+      checksum: trailing(count),
     },
     head: { touches: flag, position: optional(count) },
     delete: {},
@@ -81,6 +82,7 @@ export const replyLayout = struct<commands.StreamReply>({
     reserved: { forkId: count },
     fork: { fork: record.forkLayout },
     cold: { endOffset: count },
+    reused: verdictFields,
   }),
   released: record.sourceLayout,
 })

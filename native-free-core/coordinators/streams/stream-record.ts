@@ -8,8 +8,9 @@ import { streamLimits } from '#core/base/config/stream-limits.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { noHeaders, type RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'
 import { type RecordBatchView, type RecordHeader, RecordReader } from '#core/storage/log/record-batch.js'
-import { count, flag, list, oneOf, optional, pack, struct, text, unpack } from './packing.js'
+import { count, flag, list, oneOf, optional, pack, struct, text, trailing, unpack } from './packing.js'
 import {
+  type Checksums,
   type CountedFork,
   extentOf,
   type ForkSource,
@@ -66,14 +67,20 @@ export const stateLayout = struct<StreamState>({
   owner: count,
 })
 
-const producerLayout = struct<StreamProducer>({ ...claimFields, writtenMs: count, hasClosed: flag })
+const producerLayout = struct<Omit<StreamProducer, 'checksums'>>({ ...claimFields, writtenMs: count, hasClosed: flag })
 
-const headerLayout = struct<StreamHeader>({
+interface PackedHeader extends StreamHeader {
+  /** One entry for each producer. It is left out if none has checksums, as before feature level 10. */
+  readonly checksums: readonly (Checksums | undefined)[] | undefined
+}
+
+const headerLayout = struct<PackedHeader>({
   version: oneOf('the version', [0]),
   state: stateLayout,
   listsOffset: optional(count),
   producers: list('producers', maxEntries, producerLayout),
   forks: list('forks', maxEntries, forkLayout),
+  checksums: trailing(list('checksums', maxEntries, optional(struct<Checksums>({ first: count, last: count })))),
 })
 
 /** A change without data has an empty value, and the end of a stream is a tombstone. */
@@ -88,8 +95,13 @@ export function writeStreamBatch(
   builder.reset()
   for (let index = 0; index < messages.length - 1; index++) builder.append(key, messages[index]!, writtenMs)
   const value = life === 'gone' ? null : (messages.at(-1) ?? noData)
-  builder.append(key, value, writtenMs, [{ key: headerNameBytes, value: pack(headerLayout, header) }, ...traceHeaders])
+  builder.append(key, value, writtenMs, [{ key: headerNameBytes, value: packHeader(header) }, ...traceHeaders])
   return builder.finish()
+}
+
+function packHeader(header: StreamHeader): Uint8Array {
+  const checksums = header.producers.map((producer) => producer.checksums)
+  return pack(headerLayout, { ...header, checksums: checksums.some(Boolean) ? checksums : undefined })
 }
 
 /** Returns the packed stream header among a record's headers. Only the last record of a batch has one. */
@@ -100,7 +112,9 @@ export function streamHeaderIn(headers: readonly RecordHeader[]): Uint8Array | u
 /** Throws SEGMENT_DAMAGED. */
 export function readStreamHeader(packed: Uint8Array | undefined): StreamHeader {
   try {
-    return unpack(headerLayout, packed ?? noData)
+    const { checksums, ...header } = unpack(headerLayout, packed ?? noData)
+    if (checksums === undefined) return header
+    return { ...header, producers: header.producers.map((one, index) => ({ ...one, checksums: checksums[index] })) }
   } catch (error) {
     const why = packed === undefined ? 'its header is missing' : StreamBusError.from(error).message
     throw new StreamBusError('SEGMENT_DAMAGED', `the state of a stream can't be read: ${why}`)

@@ -39,6 +39,8 @@ export function checkAppend(append: AppendToStream, { state, producers }: Stream
     const refusal = checkProducer(claim, known)
     const isTheClose = known?.hasClosed === true && known.seq === claim.seq
     if (refusal?.kind === 'repeated' && state.isClosed && !isTheClose) return { kind: 'closed' }
+    // The protocol demands that a repeated close succeeds, even with other data.
+    if (refusal?.kind === 'repeated' && !isTheClose && isReused(append, claim, known!)) return { kind: 'reused' }
     if (refusal !== undefined) return refusal
   }
   if (state.isClosed) return { kind: messages.length > 0 || claim !== undefined ? 'closed' : 'repeated' }
@@ -54,11 +56,20 @@ function checkProducer({ epoch, seq }: ProducerClaim, known: StreamProducer | un
   return seq === known.seq + 1 ? undefined : { kind: 'gap', producer: { epoch, seq: known.seq + 1 } }
 }
 
+/** A restarted producer reuses its first sequence, and one that doesn't count reuses its last. */
+function isReused({ checksum }: AppendToStream, { seq }: ProducerClaim, known: StreamProducer): boolean {
+  const stored = seq === known.seq ? known.checksums?.last : seq === 0 ? known.checksums?.first : undefined
+  return checksum !== undefined && stored !== undefined && stored !== 0 && stored !== checksum
+}
+
 export function afterAppend({ state, producers, forks }: Stream, append: AppendToStream, nowMs: number): Stream {
-  const { messages, closes, seq = state.seq, producer: claim } = append
+  const { messages, closes, seq = state.seq, producer: claim, checksum: last } = append
   const next = { ...state, position: state.position + extentOf(state.contentType, messages), isClosed: closes, seq }
   if (claim === undefined) return { state: next, producers, forks }
-  const producer = { id: claim.id, epoch: claim.epoch, seq: claim.seq, writtenMs: nowMs, hasClosed: closes }
+  const { id, epoch } = claim
+  const first = claim.seq === 0 ? last : producers.find((known) => known.id === id)?.checksums?.first
+  const checksums = last === undefined ? undefined : { first: first ?? 0, last }
+  const producer = { id, epoch, seq: claim.seq, writtenMs: nowMs, hasClosed: closes, checksums }
   return { state: next, producers: withProducer(producers, producer), forks }
 }
 

@@ -55,10 +55,18 @@ export interface ProducerClaim {
   readonly seq: number
 }
 
+/** 0 if unknown. */
+export interface Checksums {
+  readonly first: number
+  readonly last: number
+}
+
 export interface StreamProducer extends ProducerClaim {
   readonly writtenMs: number
   /** Its last append closed the stream. */
   readonly hasClosed: boolean
+  /** Of its first and its last append in this epoch. They tell a repeat from other data with the same sequence. */
+  readonly checksums?: Checksums | undefined
 }
 
 export interface CountedFork {

@@ -12,13 +12,18 @@ const limitsBytes = 12
 /** Answers share their connection with acknowledgements. */
 const maxAnswerBytes = 1 << 20
 
-export function fetchMessage({ partitionId, offset, maxBytes, minBytes, maxWaitMs, client }: FetchOptions): Message {
+/** `second` in the message. Before release 0.27, a broker takes `ownUncommitted` for `ofClient`. */
+const FetchKind = { ofClient: 0, own: 1, ownUncommitted: 2 } as const
+
+export function fetchMessage(options: FetchOptions): Message {
+  const { partitionId, offset, maxBytes, minBytes, maxWaitMs, client, readsUncommitted } = options
+  const ownKind = readsUncommitted === true ? FetchKind.ownUncommitted : FetchKind.own
   const bytes = new Uint8Array(limitsBytes)
   const view = viewOf(bytes)
   view.setUint32(0, maxBytes, true)
   view.setUint32(4, minBytes, true)
   view.setUint32(8, maxWaitMs, true)
-  return messageOf(MessageType.fetch, partitionId, offset, client === undefined ? 1 : 0, bytes)
+  return messageOf(MessageType.fetch, partitionId, offset, client === undefined ? ownKind : FetchKind.ofClient, bytes)
 }
 
 export function fetchIn({ subject, first, second, bytes }: Message, sender: Sender): FetchOptions {
@@ -30,7 +35,8 @@ export function fetchIn({ subject, first, second, bytes }: Message, sender: Send
     maxBytes: Math.min(view.getUint32(0, true), maxAnswerBytes),
     minBytes: view.getUint32(4, true),
     maxWaitMs: view.getUint32(8, true),
-    client: second === 1 ? undefined : sender,
+    client: second === FetchKind.ofClient ? sender : undefined,
+    readsUncommitted: second === FetchKind.ownUncommitted,
     sender,
   }
 }

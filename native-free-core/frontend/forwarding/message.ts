@@ -78,8 +78,14 @@ export function errorInAnswer({ subject: code, first, second, bytes }: Message):
   return first === AnswerReason.groupsDamaged ? asDamagedGroups(error, second) : error
 }
 
-/** It has the base offset and the log start offset. After a refusal, its bytes are the bad records' indexes, as u32. */
-export function produceAnswer({ code, baseOffset, logStartOffset, badRecords }: ProduceOutcome): Message {
+const duplicateBytes = Uint8Array.of(1)
+
+/**
+ * It has the base offset and the log start offset. After a refusal, its bytes are the bad records' indexes, as u32.
+ * Otherwise it has one byte if the batch was a duplicate.
+ */
+export function produceAnswer({ code, baseOffset, logStartOffset, badRecords, isDuplicate }: ProduceOutcome): Message {
+  if (code === 0 && isDuplicate === true) return answerOf(code, baseOffset, logStartOffset, duplicateBytes)
   if (badRecords === undefined) return answerOf(code, baseOffset, logStartOffset)
   const bytes = new Uint8Array(badRecords.length * 4)
   const view = viewOf(bytes)

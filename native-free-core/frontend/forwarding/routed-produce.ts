@@ -53,7 +53,18 @@ export class RoutedProduce implements RoutedRequest {
     if (acks === 0) return
     if (code === 0) this.router.fetches.knownEnds.saw(partitionId, baseOffset + 1)
     const badRecords = code === 0 ? undefined : badRecordsIn(answer)
-    this.sender.produced({ token, code, baseOffset, logStartOffset, badRecords, partitionId, batchBytes, startedMs })
+    const isDuplicate = code === 0 && answer.bytes.length > 0
+    this.sender.produced({
+      token,
+      code,
+      baseOffset,
+      logStartOffset,
+      badRecords,
+      isDuplicate,
+      partitionId,
+      batchBytes,
+      startedMs,
+    })
   }
 
   private runHere(onAnswer: OnAnswer): void {

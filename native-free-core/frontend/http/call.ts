@@ -78,6 +78,8 @@ export interface Call extends Caller {
 
   /** Stores a record batch with acks all. Resolves with its base offset. */
   produce(partitionId: number, batch: Uint8Array): Promise<number>
+  /** Pass every other write through this. Unless it is refused, any error of the call says "may be stored". */
+  storing<Result>(write: Promise<Result>): Promise<Result>
   /** Gets what the call's subscriptions deliver. They resume when the socket drains, and end with the call. */
   receiver: Receiver | undefined
   /** Call this when the receiver can take more again. */

@@ -2,6 +2,8 @@
  * An HTTP request in the role of a connection, so that it can use the same operations.
  * Runs on: front-end threads. Touches: the shards' rings and subscriptions, through the router.
  */
+import { leavesDoubt } from '#core/base/errors/may-be-stored.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { Caller } from '../requests/caller.js'
 import { ConnectionTraffic } from '../connections/connection-traffic.js'
 import type { FrontEndServices } from '../front-end-services.js'
@@ -28,6 +30,8 @@ export abstract class HttpCaller implements Caller {
   inFlightRequests = 0
   isClosed = false
   receiver: Call['receiver']
+  /** The writes that are stored, or may be, and that the client has no answer for. */
+  unreportedWrites = 0
   // Created on first use, because most waiting requests need none of them.
   private ownAccount: Account | undefined
   private ownTraffic: ConnectionTraffic | undefined
@@ -84,21 +88,33 @@ export abstract class HttpCaller implements Caller {
     return ++this.lastId
   }
 
-  produce(partitionId: number, bytes: Uint8Array): Promise<number> {
-    return new Promise((resolve, reject) => {
+  storing<Result>(write: Promise<Result>): Promise<Result> {
+    this.unreportedWrites++
+    return write.catch((error: unknown) => {
+      if (!leavesDoubt(StreamBusError.from(error))) this.unreportedWrites--
+      throw error
+    })
+  }
+
+  /** `onDuplicate` is called first if the partition has taken the batch for a repeat. */
+  produce(partitionId: number, bytes: Uint8Array, onDuplicate?: () => void): Promise<number> {
+    const stored = new Promise<number>((resolve, reject) => {
       if (this.isClosed) throw requestEnded()
       const { loop, router } = this.services.context
       const token = ++this.lastId
       this.produces ??= new Map()
-      this.produces.set(token, (outcome) =>
-        outcome.code === 0 ? resolve(outcome.baseOffset) : reject(this.services.errorIn(outcome)),
-      )
+      this.produces.set(token, (outcome) => {
+        if (outcome.code !== 0) return reject(this.services.errorIn(outcome))
+        if (outcome.isDuplicate === true) onDuplicate?.()
+        resolve(outcome.baseOffset)
+      })
       const batch = { token, partitionId, acks: -1, bytes, start: 0, length: bytes.length, startedMs: loop.nowMs() }
       const refusal = produce.append(this.services, this, batch)
       if (refusal === undefined) return router.flushShardsSoon()
       this.produces.delete(token)
       reject(refusal)
     })
+    return this.storing(stored)
   }
 
   produced(outcome: ProduceOutcome): void {

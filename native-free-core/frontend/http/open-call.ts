@@ -4,6 +4,7 @@
  */
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import { errorTable } from '#core/base/errors/error-table.js'
+import { mayBeStored } from '#core/base/errors/may-be-stored.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { type ListedConnection, patienceMs } from '../figures/connection-state.js'
 import type { FrontEndServices } from '../front-end-services.js'
@@ -18,6 +19,7 @@ import type { CallMetrics } from './http-metrics.js'
 import { safetyHeaders } from './browser-security.js'
 import { problemHeaders, problemText } from '../validation/problem.js'
 import type { RecordFormats } from './record-formats.js'
+import { mayBeStoredRepeat } from './records/producer-headers.js'
 import { mayBeOldJava } from './registry/old-java-clients.js'
 import { bodyTooLarge, requestEnded } from './request-body.js'
 import type { Route } from './route.js'
@@ -243,13 +245,14 @@ export class OpenCall extends HttpCaller implements Call, ExchangeListener {
       this.owner.warn(`the HTTP route ${this.route?.name} failed for ${this.remoteAddress}: ${what}`)
     }
     if (this.isClosed) return
-    this.refuse(StreamBusError.from(thrown), headers, ownStatus)
+    const error = StreamBusError.from(thrown)
+    this.refuse(this.unreportedWrites > 0 ? mayBeStored(error) : error, headers, ownStatus)
   }
 
   protected refuse(error: StreamBusError, headers?: Headers, ownStatus?: number): void {
     const status = ownStatus ?? errorTable[error.name].http
     const elsewhere = status === 503 && this.isAdmitted ? this.otherBrokers() : undefined
-    const problem = problemText(error, status, elsewhere)
+    const problem = problemText(error, status, elsewhere, error.mayBeStored ?? mayBeStoredRepeat(this, error))
     if (elsewhere !== undefined) this.sendAway()
     if (isRegistryPath(this.path) && !this.isStreaming) {
       const [code, text] = registryProblemOf(error, status, mayBeOldJava(this) ? {} : { name: error.name })

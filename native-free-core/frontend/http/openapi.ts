@@ -22,7 +22,8 @@ const problemFields = {
   retriable: flag('The same request may succeed later.'),
 }
 const brokers = arrayOf(text('HOST:PORT'), 'Only from a broker without a majority: the brokers to try instead.')
-const problem = objectOf({ ...problemFields, brokers }, Object.keys(problemFields))
+const mayBeStored = flag('Only from a failed write: some or all of it may be stored, by this or an earlier attempt.')
+const problem = objectOf({ ...problemFields, brokers, mayBeStored }, Object.keys(problemFields))
 
 export function openApiOf(routes: readonly Route[]): object {
   const paths: Record<string, Record<string, object>> = {}

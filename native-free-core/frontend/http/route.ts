@@ -72,8 +72,8 @@ export interface Route {
   readonly isNeverHeld?: boolean
   /** All fields are optional. A repeated, invalid or unlisted field gets 400. */
   readonly query?: Readonly<Record<string, Field>>
-  /** For protocols that require it. */
-  readonly ignoresUnknownQuery?: boolean
+  /** For other projects' protocols. A route that changes something may ignore only fields that are empty or false. */
+  readonly ignoresUnknownQuery?: boolean | 'ifOff'
   /** Descriptions by name. The handler checks the values. Pages of allowed origins may send these headers. */
   readonly headers?: Readonly<Record<string, string>>
   readonly body?: BodyRow

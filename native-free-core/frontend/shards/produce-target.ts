@@ -49,7 +49,7 @@ export interface ProduceOutcome {
   logStartOffset: number
   /** The time that the broker gave the records, or -1 if they keep their producer's. Only a local shard reports it. */
   appendMs?: number
-  /** True if an earlier request had stored the batch. Only a local shard reports it. */
+  /** True if an earlier request had stored the batch. Another broker reports it from release 0.27 on. */
   isDuplicate?: boolean
   partitionId: number
   batchBytes: number

@@ -38,6 +38,11 @@ const wordings: Partial<Record<Verdict, (outcome: Refused) => Wording>> = {
   ],
   staleEpoch: ({ producer }) => ['INVALID_PRODUCER_EPOCH', `knows this producer with epoch ${producer?.epoch}`],
   epochNotAtZero: () => ['INVALID_REQUEST', "hasn't seen this epoch before", 'Begin each epoch with sequence 0.'],
+  reused: () => [
+    'STREAM_CONFLICT',
+    'has other data with this sequence from this producer',
+    'Raise the sequence for each append. After a restart, raise the epoch and begin at sequence 0.',
+  ],
   gap: ({ producer }) => [
     'OUT_OF_ORDER_SEQUENCE_NUMBER',
     `expects sequence ${producer?.seq} from this producer`,

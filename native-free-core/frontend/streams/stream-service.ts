@@ -4,9 +4,11 @@
  */
 import { topicConfigRows } from '#core/base/config/topic-config.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { hasLevel10 } from '#core/cluster/metadata/feature-level.js'
 import type { TopicImage } from '#core/cluster/metadata/metadata-image.js'
 import type { CreateStream, StreamVerdict } from '#core/coordinators/streams/stream-commands.js'
 import { mediaTypeOf, type StreamState } from '#core/coordinators/streams/stream-state.js'
+import { crc32cOf } from '#core/storage/log/crc32c.js'
 import type { StreamRight } from '#core/wire/protocol/ticket-claims.js'
 import type { FrontEndServices } from '../front-end-services.js'
 import type { ThreadGate } from '../fair/thread-gate.js'
@@ -91,6 +93,7 @@ export class StreamService {
     if (body.length > 0 && contentType === undefined) {
       throw invalid('the append has no content type', "Send the stream's Content-Type.")
     }
+    const isChecked = producer !== undefined && hasLevel10(this.services.context.cluster.image())
     const outcome = await this.writes.run(caller, contentType ?? '', body, (messages) => {
       if (messages.length === 0 && (body.length > 0 || !closes)) {
         throw invalid(
@@ -106,6 +109,7 @@ export class StreamService {
         seq,
         producer,
         firstOffset,
+        ...(isChecked && { traceHeaders: [], checksum: 1 + Number(closes) + (crc32cOf(body) >>> 0) }),
       })
     })
     return accepted(name.path, outcome)

@@ -28,7 +28,8 @@ export function readQuery(text: string, { query: fields = {}, ignoresUnknownQuer
     const equalsAt = pair.includes('=') ? pair.indexOf('=') : pair.length
     const name = percentDecoded(pair.slice(0, equalsAt))
     if (!Object.hasOwn(fields, name)) {
-      if (ignoresUnknownQuery === true) continue
+      const isOff = ['', 'false'].includes(pair.slice(equalsAt + 1).toLowerCase()) && equalsAt < pair.length
+      if (ignoresUnknownQuery === true || (ignoresUnknownQuery === 'ifOff' && isOff)) continue
       throw unknownField('the query', name, fields)
     }
     if (Object.hasOwn(values, name)) throw invalid(`${name} occurs twice in the query`)

@@ -9,10 +9,16 @@ import type { Headers } from '../http/call.js'
 export const problemType = 'application/problem+json'
 
 /** `brokers` lists where else the client can try. */
-export function problemText(error: StreamBusError, status: number, brokers?: readonly string[]): string {
+export function problemText(
+  error: StreamBusError,
+  status: number,
+  brokers?: readonly string[],
+  mayBeStored?: boolean,
+): string {
   const { name, code, message: detail, remedy, retriable } = error
   const title = errorTable[name].meaning
-  return JSON.stringify({ type: `/v1/errors/${name}`, title, status, detail, name, code, remedy, retriable, brokers })
+  const type = `/v1/errors/${name}`
+  return JSON.stringify({ type, title, status, detail, name, code, remedy, retriable, brokers, mayBeStored })
 }
 
 export function problemHeaders(status: number): Headers {

@@ -22,6 +22,7 @@ import {
   SnapshotLayout,
   SnapshotWriter,
 } from './producer-snapshot.js'
+import { isSequenceMark, SequenceMark } from './record-batch.js'
 
 export const rememberedBatchCount = 5
 const maxSequence = 0x7fffffff
@@ -111,22 +112,24 @@ export class ProducerState {
 
   /**
    * Decides what to do with a batch, without changing anything. A batch without a producer id (-1) is always appended.
+   * `mark` is the batch's SequenceMark, if it has one.
    */
-  check(producerId: number, epoch: number, baseSequence: number, recordCount: number): ProducerVerdict {
+  check(producerId: number, epoch: number, baseSequence: number, recordCount: number, mark = -1): ProducerVerdict {
     if (producerId < 0) return appendVerdict
+    const mayBeFirst = baseSequence === 0 || isSequenceMark(mark)
     const producer = this.producers.get(producerId)
     if (producer === undefined) {
       // The first of several batches in flight may have been refused for lack of space. If a later one were accepted,
       // the first would end up after it.
-      if (baseSequence === 0) return appendVerdict
+      if (mayBeFirst) return appendVerdict
       return { kind: 'error', error: 'OUT_OF_ORDER_SEQUENCE_NUMBER', expected: 0 }
     }
     if (epoch < producer.epoch) return { kind: 'error', error: 'INVALID_PRODUCER_EPOCH', expected: producer.epoch }
     if (epoch > producer.epoch || producer.batches.length === 0) {
-      if (baseSequence === 0) return appendVerdict
+      if (mayBeFirst) return appendVerdict
       return { kind: 'error', error: 'OUT_OF_ORDER_SEQUENCE_NUMBER', expected: 0 }
     }
-    return checkSequence(producer, baseSequence, recordCount)
+    return checkSequence(producer, baseSequence, recordCount, mark)
   }
 
   /** Records a batch that has been appended to the log. Ignores batches without a producer id. */
@@ -426,7 +429,12 @@ function oldestOfNewest(offsets: readonly number[], most: number): number {
   return Float64Array.from(offsets).sort()[offsets.length - most] ?? Number.POSITIVE_INFINITY
 }
 
-function checkSequence(producer: ProducerEntry, baseSequence: number, recordCount: number): ProducerVerdict {
+function checkSequence(
+  producer: ProducerEntry,
+  baseSequence: number,
+  recordCount: number,
+  mark: number,
+): ProducerVerdict {
   const { batches } = producer
   const lastSequence = sequenceAfter(baseSequence, recordCount - 1)
   for (const batch of batches) {
@@ -441,6 +449,8 @@ function checkSequence(producer: ProducerEntry, baseSequence: number, recordCoun
   }
   const expected = sequenceAfter(batches[batches.length - 1]!.lastSequence, 1)
   if (baseSequence === expected) return appendVerdict
+  // Sequences wrap, so the nearer side counts.
+  if (mark === SequenceMark.skipsGap && (baseSequence - expected) << 1 > 0) return appendVerdict
   const isOld = isBeforeRemembered(batches, lastSequence)
   return { kind: 'error', error: isOld ? 'DUPLICATE_SEQUENCE_NUMBER' : 'OUT_OF_ORDER_SEQUENCE_NUMBER', expected }
 }

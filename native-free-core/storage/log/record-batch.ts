@@ -57,6 +57,27 @@ export const codecNames = ['none', 'gzip', 'snappy', 'lz4', 'zstd'] as const
 /** The compression of a batch. */
 export type CodecName = (typeof codecNames)[number]
 
+/**
+ * What a producer may put into the leader epoch field, which the broker overwrites, to relax the rules for sequences.
+ * With either mark, an epoch may begin at any sequence. Brokers before release 0.27 ignore both.
+ */
+export const SequenceMark = {
+  /** The producer has given up on whatever is missing before this batch, so the partition skips those sequences. */
+  skipsGap: -2,
+  /** The batch is the only one of its epoch, and its sequence is a checksum of the request. */
+  isChecksum: -3,
+} as const
+
+export function isSequenceMark(leaderEpoch: number): boolean {
+  return leaderEpoch === SequenceMark.skipsGap || leaderEpoch === SequenceMark.isChecksum
+}
+
+/** Marks a finished batch. The CRC doesn't cover that field. */
+export function withSequenceMark(batch: Uint8Array, mark: number): Uint8Array {
+  new DataView(batch.buffer, batch.byteOffset).setInt32(BatchLayout.leaderEpochAt, mark)
+  return batch
+}
+
 export const BatchAttribute = {
   codecMask: 7,
   logAppendTime: 8,

@@ -7,6 +7,7 @@ import { copyOfBytes } from '#core/base/bytes/copy-bytes.js'
 import { Api, type ApiName, type ThrottledPush } from '#core/wire/protocol/codecs.generated.js'
 import { trueTimeOr } from '#core/base/chaos/true-time.js'
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
+import { leavesDoubt, mayBeStored } from '#core/base/errors/may-be-stored.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { partitionForKey } from '#core/storage/log/murmur2.js'
 import { messageRows } from '#core/wire/protocol/message-table.js'
@@ -222,7 +223,10 @@ export class JsonSession extends Session {
     const produced = this.produces.take(token)
     if (produced === undefined) return
     const { id, topic, partition } = produced
-    if (code !== 0) return this.refuse(id, 'produce', this.services.errorIn(outcome), startedMs)
+    if (code !== 0) {
+      const error = this.services.errorIn(outcome)
+      return this.refuse(id, 'produce', leavesDoubt(error) ? mayBeStored(error) : error, startedMs)
+    }
     this.reply(id, { topic, partition, offset: baseOffset })
     this.count('produce', startedMs, false)
   }
@@ -367,6 +371,7 @@ export function failureText(error: StreamBusError): string {
 }
 
 function errorOf(thrown: unknown): object {
-  const { code, name, message, remedy, retriable } = StreamBusError.from(thrown)
-  return { code, name, message, remedy, retriable }
+  const error = StreamBusError.from(thrown)
+  const { code, name, message, remedy, retriable } = error
+  return { code, name, message, remedy, retriable, mayBeStored: error.mayBeStored }
 }

@@ -20,7 +20,7 @@ export interface DeliveryOptions {
   readonly quiet?: boolean
 }
 
-/** These concern one record, which is certainly not stored. Others, such as an outage, fail all records alike. */
+/** These concern one record, which is not stored unless the error says so. Others, such as an outage, fail all records alike. */
 const refusalNames: readonly ErrorName[] = ['INVALID_RECORD', 'INVALID_TIMESTAMP', 'MESSAGE_TOO_LARGE']
 
 export class Deliveries {
@@ -33,7 +33,7 @@ export class Deliveries {
   rejects: RejectsFile | undefined
   /** The line that `error` refuses, or 0 if it is no refusal. */
   private errorLine = 0
-  private doubtCount = 0
+  private readonly doubtful = new NumberRanges()
   private readonly refused: { line: number; name: ErrorName; message: string }[] = []
   private readonly partitions = new Set<number>()
   private readonly invocation: Invocation
@@ -70,8 +70,8 @@ export class Deliveries {
     this.failed.add(number)
     this.rejects?.rejected(number)
     if (this.options.verbose) notice(this.invocation, `record ${number} was NOT acknowledged: ${error.message}`)
+    if (error.mayBeStored) this.doubtful.add(number)
     if (refusalNames.includes(error.name)) return this.refuse(number, error)
-    if (error.retriable) this.doubtCount++
     this.breakOff(error)
   }
 
@@ -97,11 +97,12 @@ export class Deliveries {
   }
 
   printSummary(topic: string): void {
-    const { deliveredCount, failed, partitions, doubtCount, rejects } = this
+    const { deliveredCount, failed, partitions, doubtful, rejects } = this
     const { acks, quiet } = this.options
     if (quiet && failed.count === 0) return
-    if (rejects !== undefined && doubtCount > 0) {
-      notice(this.invocation, `${countOf(doubtCount, 'line')} in ${rejects.path} got no answer, and may be stored`)
+    if (doubtful.count > 0) {
+      const lines = `${countOf(doubtful.count, 'line')}${rejects === undefined ? '' : ` in ${rejects.path}`}`
+      notice(this.invocation, `${lines} got no answer, and may be stored: record ${doubtful.text()}`)
     }
     const what = acks === 0 ? 'sent without waiting for answers' : 'acknowledged'
     const where = `in ${countOf(partitions.size, 'partition')}`
@@ -113,6 +114,7 @@ export class Deliveries {
       sent: deliveredCount,
       failed: failed.count,
       ...(failed.count === 0 ? {} : { failedRecords: failed.text(), refused }),
+      ...(doubtful.count === 0 ? {} : { mayBeStored: doubtful.text() }),
       partitions: [...partitions].sort((a, b) => a - b),
     })
   }

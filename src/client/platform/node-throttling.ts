@@ -3,6 +3,7 @@
  * Runs on: main thread of clients. Touches: the deadlines of the producers' batches, the client's sockets, the console.
  */
 import type { ByteReader } from '#core/base/bytes/byte-reader.js'
+import { mayBeStored } from '#core/base/errors/may-be-stored.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { Api, readThrottledPush } from '#core/wire/protocol/codecs.generated.js'
 import { type Client, connectOn, type ConnectOptions } from '../client.js'
@@ -46,9 +47,10 @@ function trackedSockets(): Pick<Platform, 'openSocket' | 'closeWhenRead'> {
       const closing = Promise.all(sockets.map((socket) => socket.closeWhenRead(timeoutMs)))
       connection.close()
       if (!(await closing).includes(false)) return
-      throw new StreamBusError('REQUEST_TIMED_OUT', "the broker didn't read all records with acks 0 in time", {
+      const error = new StreamBusError('REQUEST_TIMED_OUT', "the broker didn't read all records with acks 0 in time", {
         remedy: 'Some may be lost. Give close() a larger timeoutMs, or use acknowledgements.',
       })
+      throw mayBeStored(error)
     },
   }
 }

@@ -6,7 +6,7 @@
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { Attempts, type Endpoint, type StreamProducer } from './attempts.js'
 import { encodeItem, joinItems } from './content.js'
-import { refusalOf } from './refusal.js'
+import { inDoubt, refusalOf } from './refusal.js'
 
 interface Batch {
   readonly items: Uint8Array[]
@@ -85,9 +85,9 @@ export class Appender {
     } catch (error) {
       // Never reuse this producer: the request may still arrive, and the next one would then count as its duplicate.
       const isForgotten = sequence > 0 && refusalOf(error)?.headers['producer-expected-seq'] === '0'
-      if (!isForgotten) throw error
+      if (!isForgotten) throw attempts.isInDoubt ? inDoubt(error) : error
       if (this.signal !== undefined) await this.requireSameStream()
-      if (attempts.isInDoubt) throw inDoubt(error)
+      if (attempts.isInDoubt) throw inDoubt(forgotten(error))
       this.idleProducers.length = 0
       await this.store(body)
     }
@@ -106,7 +106,7 @@ function newProducer(): StreamProducer {
   return { id: btoa(String.fromCharCode(...crypto.getRandomValues(new Uint8Array(12)))), sequence: 0 }
 }
 
-function inDoubt(cause: unknown): StreamBusError {
+function forgotten(cause: unknown): StreamBusError {
   const message = 'an append got no answer, and the stream no longer remembers this writer'
   return new StreamBusError('UNKNOWN_PRODUCER_ID', message, {
     cause,

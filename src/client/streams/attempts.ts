@@ -3,6 +3,7 @@
  * Runs on: main thread of clients, browsers. Touches: the carrier, the credentials, the choice of broker.
  */
 import { backoffMs, reconnectBackoff } from '#core/client/backoff.js'
+import { leavesDoubt } from '#core/base/errors/may-be-stored.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { joinBytes, type TunnelHeaders } from '#core/wire/protocol/tunnel-frame.js'
 import type * as checks from '../check-options.js'
@@ -59,6 +60,7 @@ export class Attempts {
   isInDoubt = false
   private readonly endpoint: Endpoint
   private readonly signal: AbortSignal | undefined
+  private isSent = false
   private server = ''
   #token: string | undefined
   private failures = 0
@@ -105,6 +107,7 @@ export class Attempts {
     const request = { ...rest, server: this.server, target: path + query, headers, token }
     const uploadMs = (1000 * (rest.body?.length ?? 0)) / slowestBytesPerSecond
     const leftMs = Math.max(1000, this.deadlineMs - performance.now())
+    this.isSent = true
     const heard = watch.add(request, scope)
     const answer = await scope.wait(carrier.send(request, scope.signal), Math.min(leftMs, answerTimeoutMs + uploadMs))
     if (answer.status < 500) heard()
@@ -133,9 +136,11 @@ export class Attempts {
   /** Resolves when it is time for the next attempt. Throws if there won't be one. */
   async recover(thrown: unknown): Promise<void> {
     const { credentials, brokers, closed } = this.endpoint
+    const error = StreamBusError.is(thrown) ? thrown : this.networkError(thrown as Error)
+    this.isInDoubt ||= this.isSent && (refusalOf(error) === undefined || leavesDoubt(error))
+    this.isSent = false
     this.signal?.throwIfAborted()
     closed.throwIfAborted()
-    const error = StreamBusError.is(thrown) ? thrown : this.networkError(thrown as Error)
     const status = refusalOf(error)?.status
     if (status === 401 || status === 403) {
       credentials.refused(this.#token)
@@ -144,7 +149,6 @@ export class Attempts {
       throw error
     }
     if (!error.retriable || status === 404) throw error
-    this.isInDoubt = true
     brokers.failed(this.server, error)
     // The pause grows only after a whole round of the brokers has failed.
     const round = Math.floor(this.failures++ / (1 + brokers.othersThan(brokers.current).length))

@@ -2,6 +2,7 @@
  * Turns the broker's problem details, or a proxy's error page, into an error.
  * Runs on: main thread of clients, browsers. Touches: nothing.
  */
+import { mayBeStored } from '#core/base/errors/may-be-stored.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { TunnelHeaders } from '#core/wire/protocol/tunnel-frame.js'
 
@@ -23,6 +24,14 @@ const refusals = new WeakMap<object, Refusal>()
 /** Returns the broker's status and headers, or undefined if the error didn't come from a broker. */
 export function refusalOf(error: unknown): Refusal | undefined {
   return StreamBusError.is(error) ? refusals.get(error) : undefined
+}
+
+/** Returns the error of a write whose earlier attempt may have been carried out. */
+export function inDoubt(error: unknown): unknown {
+  if (!StreamBusError.is(error)) return error
+  const [copy, refusal] = [mayBeStored(error), refusals.get(error)]
+  if (refusal !== undefined) refusals.set(copy, refusal)
+  return copy
 }
 
 export function isGone(error: unknown): boolean {

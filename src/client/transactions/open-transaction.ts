@@ -26,6 +26,12 @@ function checked(record: ProducerRecord): ProducerRecord {
   return record
 }
 
+/** The failure aborts the transaction, so the records that were acknowledged are not stored either. */
+function asAborted(error: { mayBeStored?: boolean }): never {
+  delete error.mayBeStored
+  throw error
+}
+
 export class OpenTransaction {
   readonly identity: Identity
   /** Whether the broker may know about this transaction. */
@@ -40,7 +46,7 @@ export class OpenTransaction {
   readonly handle: Transaction = {
     write: (record) => this.use(() => this.producer.write(checked(record))),
     send: (record) => this.watched(this.use(() => this.producer.send(checked(record)))),
-    sendBatch: (records) => this.watched(this.use(() => this.producer.sendBatch(records))),
+    sendBatch: (records) => this.watched(this.use(() => this.producer.sendBatch(records).catch(asAborted))),
     ready: () => this.producer.ready(),
   }
   /** The pending sends. They are tracked because `sendBatch` queues its records only as buffer space frees up. */

@@ -6,6 +6,7 @@
  * ends the producer, because rerunning the transaction could do its work twice.
  */
 import { backoffMs } from '#core/client/backoff.js'
+import { mayBeStored } from '#core/base/errors/may-be-stored.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import {
   Api,
@@ -175,14 +176,12 @@ export class Transactions {
       if (name === 'TRANSACTION_ABORTABLE') throw new StreamBusError(name, message, { remedy: runAgain })
       if (name === 'INVALID_TXN_STATE') throw cause
       // Even a refusal may be the response to a retry whose first attempt succeeded.
-      if (name === 'PRODUCER_FENCED')
-        throw new StreamBusError(name, `${message}; this commit may or may not have come first`)
-      this.fatal = new StreamBusError(
-        'TRANSACTION_OUTCOME_UNKNOWN',
-        `the transaction may or may not be committed: ${message}`,
-        { cause, remedy: checkOutcome },
-      )
-      throw this.fatal
+      if (name === 'PRODUCER_FENCED') {
+        throw mayBeStored(new StreamBusError(name, `${message}; this commit may or may not have come first`))
+      }
+      const what = `the transaction may or may not be committed: ${message}`
+      this.fatal = new StreamBusError('TRANSACTION_OUTCOME_UNKNOWN', what, { cause, remedy: checkOutcome })
+      throw mayBeStored(this.fatal)
     }
   }
 

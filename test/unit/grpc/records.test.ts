@@ -73,19 +73,56 @@ describe('gRPC', () => {
     expect(await grpc.values(topic)).to.have.members(['0', '1', '2', '5'])
   })
 
-  it('continues in a new epoch when a partition has forgotten the producer', async () => {
+  it('continues when a partition has forgotten the producer', async () => {
     await create()
     const [, { marks }] = await grpc.all('Produce', { open: { topic } }, append(0))
     // To the partition, a new producer with these marks looks like one that it has forgotten.
-    const call = grpc.open('Produce', { open: { topic, marks } }, append(1), append(2))
+    await grpc.all('Produce', { open: { topic, marks } }, append(1), append(2))
+    expect(await grpc.values(topic)).to.deep.equal(['0', '1', '2'])
+  })
+
+  it('continues in a new epoch when the marks fit no batch of the partition', async () => {
+    await create()
+    const [{ opened }] = await grpc.all('Produce', { open: { topic } }, append(0))
+    const two = { append: { number: 1, partitionCount: 1, records: [{ value: '1' }, { value: '2' }] } }
+    const call = grpc.open('Produce', { open: { topic, ...opened } }, two)
     expect(await failureOf(call.ended)).to.include({ status: 14 })
+    await grpc.all('Produce', { open: { topic, ...opened, marks: call.messages[1].marks } }, two)
+    expect(await grpc.values(topic)).to.deep.equal(['0', '1', '2'])
+  })
+
+  it('refuses other records with the marks of stored ones, also in a transaction', async () => {
+    await create()
+    const stored = { key: 'k', value: 'v', headers: [{ key: 'h', value: '1' }], timestampMs: 5 }
+    const others = [{ key: 'l' }, { value: 'w' }, { headers: [{ key: 'h' }] }, { headers: [] }, { timestampMs: 6 }]
+    const { opened } = await grpc.ask('Produce', { open: { topic } })
+    for (const producer of [opened, await grpc.ask('InitTransactions', { transactionalId: topic })]) {
+      const send = (record: object) =>
+        grpc.all('Produce', { open: { topic, ...producer } }, { append: { partitionCount: 1, records: [{}, record] } })
+      expect(await send(stored)).to.deep.equal(await send(stored))
+      for (const other of others) {
+        const { message } = await failureOf(send({ ...stored, ...other }))
+        expect(message).to.contain('has stored other records').and.not.contain('may be stored')
+      }
+    }
     await grpc.all(
       'Produce',
-      { open: { topic, ...call.messages[0].opened, marks: call.messages[1].marks } },
-      append(1),
-      append(2),
+      { open: { topic, ...opened } },
+      { append: { partitionCount: 1, records: [{}, stored] } },
+      ...[1, 2, 3, 4, 5].map((number) => append(number)),
     )
-    expect(await grpc.values(topic)).to.deep.equal(['0', '1', '2'])
+    const tooOld = grpc.all('Produce', { open: { topic, ...opened } }, append(9))
+    expect((await failureOf(tooOld)).message).to.contain('has stored other records')
+  })
+
+  it('says that a repeat may be stored if its records are deleted', async () => {
+    await create()
+    const [{ opened }] = await grpc.all('Produce', { open: { topic } }, append(0))
+    const client = await connect(fixture.broker.url)
+    await client.admin().deleteRecords(topic, 0, 'latest')
+    await client.close()
+    const { message } = await failureOf(grpc.all('Produce', { open: { topic, ...opened } }, append(1)))
+    expect(message).to.contain('may be stored')
   })
 
   it('answers more than five appends in order, and those before a bad one', async () => {
@@ -202,6 +239,7 @@ describe('gRPC', () => {
     const first = { name, body: '[1,2]', writer: { id: 'w' } }
     const { state } = await grpc.ask('AppendStream', first)
     expect(await grpc.ask('AppendStream', first)).to.deep.equal({ state, duplicate: true })
+    expect(await failureOf(grpc.ask('AppendStream', { ...first, body: '9' }))).to.include({ name: 'STREAM_CONFLICT' })
     await grpc.ask('AppendStream', { name, body: '3', close: true })
     expect((await live).flatMap(({ parts }) => parts)).to.deep.equal(['1', '2', '3'])
     const fork = await grpc.ask('CreateStream', {

@@ -20,7 +20,7 @@ export async function writeKey(call: Call, fields: KeyFields): Promise<void> {
   const value = call.method === 'DELETE' ? null : await call.body(maxBytes)
   const builder = new RecordBatchBuilder(256)
   builder.append(bytes, value, call.services.context.loop.timeMs())
-  const { offset } = await run(call, putKey, { partitionId, expectedOffset, batch: builder.finish() })
+  const { offset } = await call.storing(run(call, putKey, { partitionId, expectedOffset, batch: builder.finish() }))
   call.json(200, { partition, offset }, value === null ? {} : { etag: `"${offset}"` })
 }
 

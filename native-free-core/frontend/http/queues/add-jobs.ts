@@ -37,6 +37,7 @@ export async function addJobs(call: Call, name: QueueName): Promise<void> {
   const delayMs = records.reduce((most, { timestampMs }) => Math.max(most, timestampMs - nowMs), 0)
   if (delayMs > maxDelayMs) throw tooLate(name.topic, delayMs, maxDelayMs)
   const writer = new RecordWriter(call, call.services.topicNamed(call, name.topic), undefined, producer)
+  writer.noteContent(body)
   const partitions: number[] = []
   for (const record of records) {
     if (partitions.push(writer.add(record)) % 256 === 0) await call.formats.turn(call)

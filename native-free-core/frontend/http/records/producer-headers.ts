@@ -3,10 +3,13 @@
  * Runs on: front-end threads. Touches: nothing.
  *
  * A partition counts a producer's records, but an HTTP client doesn't know which partitions its keys go to. So the
- * number of the request becomes the producer's epoch, and each batch starts at sequence 0. A partition then stores a
- * higher number, recognises the same one, and refuses a lower one, also after a restart or a failover.
+ * number of the request becomes the producer's epoch, and a checksum of the request becomes each batch's sequence. A
+ * partition then stores a higher number, recognises the same request, and refuses a lower number or another request
+ * with the same one, also after a restart or a failover.
  */
 import { encodeUtf8 } from '#core/base/bytes/utf8.js'
+import type { ErrorName } from '#core/base/errors/error-table.js'
+import { mayBeStored } from '#core/base/errors/may-be-stored.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { crc32cOf } from '#core/storage/log/crc32c.js'
 import type { Call } from '../call.js'
@@ -15,7 +18,6 @@ import { invalid, shown } from '../../validation/problem.js'
 export interface Producer {
   readonly producerId: number
   readonly producerEpoch: number
-  readonly baseSequence: 0
 }
 
 export const lastProducerSeq = 32_767
@@ -42,7 +44,7 @@ export function producerOf(call: Call): Producer | undefined {
   }
   if ((call.header('producer-epoch') ?? '0') !== '0')
     throw invalid('Producer-Epoch is only for streams; get a new Producer-Id')
-  return { producerId, producerEpoch: Number(seq), baseSequence: 0 }
+  return { producerId, producerEpoch: Number(seq) }
 }
 
 /** Rewords a partition's refusal in terms of the HTTP headers. */
@@ -52,5 +54,19 @@ export function explained(error: StreamBusError, producer: Producer | undefined)
   const why = isOld ? 'came after a higher one' : 'was used for other records'
   const what = `Producer-Seq ${producer.producerEpoch} ${why}`
   const remedy = 'Send one request at a time with each Producer-Id, and raise Producer-Seq for each new request.'
-  return new StreamBusError('OUT_OF_ORDER_SEQUENCE_NUMBER', what, { remedy })
+  const refusal = new StreamBusError('OUT_OF_ORDER_SEQUENCE_NUMBER', what, { remedy })
+  return isOld ? mayBeStored(refusal) : refusal
+}
+
+/** An earlier attempt was refused as well, or the broker has looked for it. */
+const finalRefusals: readonly ErrorName[] = [
+  'INVALID_REQUEST',
+  'UNKNOWN_PRODUCER_ID',
+  'OUT_OF_ORDER_SEQUENCE_NUMBER',
+  'STREAM_CONFLICT',
+]
+
+/** Returns true if the request may be a repeat whose first attempt was stored, before the rules or the rights changed. */
+export function mayBeStoredRepeat(call: Call, { name }: StreamBusError): true | undefined {
+  return (call.header('producer-seq') !== undefined && !finalRefusals.includes(name)) || undefined
 }

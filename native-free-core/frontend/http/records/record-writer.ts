@@ -4,6 +4,9 @@
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { jsonBytesOf, maxMessageBytesOf } from '../../requests/batch-size.js'
+import { hasLevel10 } from '#core/cluster/metadata/feature-level.js'
+import { crc32cOf } from '#core/storage/log/crc32c.js'
+import { SequenceMark, withSequenceMark } from '#core/storage/log/record-batch.js'
 import { partitionForKey } from '#core/storage/log/murmur2.js'
 import { RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'
 import type { TopicImage } from '#core/cluster/metadata/metadata-image.js'
@@ -36,6 +39,7 @@ export class RecordWriter {
   /** One partition for the whole request, so that its records keep their order. A retry gets the same one. */
   private readonly keylessPartition: number
   private readonly builders = new Map<number, RecordBatchBuilder>()
+  private checksum = 0
 
   constructor(call: Call, topic: TopicImage, partition: number | undefined, producer: Producer | undefined) {
     this.call = call
@@ -47,6 +51,11 @@ export class RecordWriter {
     this.keylessPartition = turn % topic.partitions.length
     this.maxBatchBytes = maxMessageBytesOf(topic)
     this.maxJsonBytes = jsonBytesOf(topic)
+  }
+
+  /** Call it with everything that the records are made from, before `flush`. */
+  noteContent(bytes: Uint8Array): void {
+    if (this.producer !== undefined) this.checksum = crc32cOf(bytes, 0, bytes.length, this.checksum)
   }
 
   /** Returns whether the record is certain to fit with those that wait for `flush`. */
@@ -79,12 +88,8 @@ export class RecordWriter {
   }
 
   private async store(partition: number, builder: RecordBatchBuilder): Promise<StreamBusError | undefined> {
-    const traceHeaders = traceHeadersOf(this.call, this.call.services.context.config)
     try {
-      const offset = await this.call.produce(
-        this.topic.partitions[partition]!.partitionId,
-        tracedBatch(builder.finish(this.producer), traceHeaders, this.maxBatchBytes),
-      )
+      const offset = await this.call.produce(this.topic.partitions[partition]!.partitionId, this.batchOf(builder))
       const stored = this.stored.get(partition) ?? { partition, offset, count: 0 }
       stored.count += builder.recordCount
       this.stored.set(partition, stored)
@@ -92,6 +97,16 @@ export class RecordWriter {
     } catch (error) {
       return explained(StreamBusError.from(error), this.producer)
     }
+  }
+
+  private batchOf(builder: RecordBatchBuilder): Uint8Array {
+    const { call, producer } = this
+    const { cluster, config } = call.services.context
+    // An older leader takes only 0 as the first sequence of an epoch.
+    const isChecked = producer !== undefined && hasLevel10(cluster.image())
+    const numbers = producer && { ...producer, baseSequence: isChecked ? this.checksum & 0x3fff_ffff : 0 }
+    const batch = tracedBatch(builder.finish(numbers), traceHeadersOf(call, config), this.maxBatchBytes)
+    return isChecked ? withSequenceMark(batch, SequenceMark.isChecksum) : batch
   }
 
   private partitionOf(key: Uint8Array | null): number {

@@ -35,12 +35,10 @@ export async function writeRecords(call: Call, { key, raw, partition }: WriteFie
   else if (kind === 'lines') await (producer === undefined ? storeLines : addLines)(call, writer)
   else {
     const value = await call.body(writer.maxBatchBytes)
-    writer.add({
-      key: key === undefined ? null : encodeUtf8(key),
-      value,
-      timestampMs: timeMs(call),
-      headers: noHeaders,
-    })
+    const keyBytes = key === undefined ? null : encodeUtf8(key)
+    writer.noteContent(encodeUtf8(JSON.stringify([key])))
+    writer.noteContent(value)
+    writer.add({ key: keyBytes, value, timestampMs: timeMs(call), headers: noHeaders })
   }
   await writer.flush()
   const items = [...writer.stored.values()].sort((one, other) => one.partition - other.partition)
@@ -49,6 +47,7 @@ export async function writeRecords(call: Call, { key, raw, partition }: WriteFie
 
 async function addJson(call: Call, writer: RecordWriter): Promise<void> {
   const body = await call.body(writer.maxJsonBytes)
+  writer.noteContent(body)
   const json = utf8Of(body, 'the body', charsetOf(call))
   const records: NewRecord[] = []
   for (const parsing = call.formats.parse(json, timeMs(call), records); !call.isClosed; await call.formats.turn(call)) {
@@ -63,7 +62,7 @@ async function addJson(call: Call, writer: RecordWriter): Promise<void> {
 async function addLines(call: Call, writer: RecordWriter): Promise<void> {
   const charset = charsetOf(call)
   let sizeBytes = 0
-  for await (const lines of linesOf(call, writer.maxJsonBytes, () => sizeBytes)) {
+  for await (const lines of linesOf(call, writer, () => sizeBytes)) {
     for (let index = 0; index < lines.length; index++) {
       if (index % linesPerLook === 0) await call.formats.turn(call)
       const line = lines[index]!
@@ -87,7 +86,7 @@ async function storeLines(call: Call, writer: RecordWriter): Promise<void> {
     addedCount = storedCount = count
   }
   try {
-    for await (const lines of linesOf(call, writer.maxJsonBytes)) {
+    for await (const lines of linesOf(call, writer)) {
       for (let index = 0; index < lines.length; index++) {
         if (index % linesPerLook === 0) await call.formats.turn(call)
         const line = lines[index]!
@@ -127,12 +126,14 @@ function parseLine(call: Call, line: Uint8Array): NewRecord[] {
 }
 
 /** Yields the lines that each chunk completes. `keptBytes` returns how much of them is still in memory. */
-async function* linesOf(call: Call, maxBytes: number, keptBytes = () => 0): AsyncGenerator<Uint8Array[]> {
+async function* linesOf(call: Call, writer: RecordWriter, keptBytes = () => 0): AsyncGenerator<Uint8Array[]> {
+  const maxBytes = writer.maxJsonBytes
   let begun = new ByteWriter(256)
   const text = new TextReader({ what: 'the body' })
   for (let isLast = false; !isLast; ) {
     const sent = await call.nextChunk(chunkBytes, text.heldBytes + begun.position + keptBytes())
     isLast = sent === undefined
+    if (sent !== undefined) writer.noteContent(sent)
     const chunk = sent === undefined ? text.finish() : text.push(sent)
     await call.formats.turn(call, chunk.length)
     const lines: Uint8Array[] = []

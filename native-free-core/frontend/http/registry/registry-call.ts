@@ -143,6 +143,11 @@ export class RegistryCall {
     })
   }
 
+  /** Like `refuseUnsupported`, for every field but these. Confluent's clients send more, but leave them empty. */
+  refuseAllBut(names: readonly string[]): void {
+    this.refuseUnsupported(Object.keys(this.body).filter((name) => !names.includes(name)))
+  }
+
   /** Ignoring such a field would drop a rule without a word, such as one that encrypts. */
   refuseUnsupported(names: readonly string[]): void {
     const name = names.find((one) => !isEmpty(this.body[one]))

@@ -59,7 +59,7 @@ export function registryRoute(row: RouteRow): Route {
     summary,
     right: isList ? 'ListTopics' : { text, check: refuseTickets },
     query: Object.fromEntries(query.map((one) => [one, fields[one]])),
-    ignoresUnknownQuery: true,
+    ignoresUnknownQuery: method === 'GET' || (method === 'POST' && right !== 'write') || 'ifOff',
     ...(body !== undefined && { body: { description: body, content: { [registryType]: { type: 'object' } } } }),
     answers: {
       200: {

@@ -85,8 +85,8 @@ function change({ registry, call, action }: RegistryCall, changes: Settings): Pr
 }
 
 async function setConfig(request: RegistryCall): Promise<object> {
-  const { compatibility, compatibilityLevel, compatibilityPolicy: policy, normalize, ...others } = request.body
-  request.refuseUnsupported(Object.keys(others))
+  const { compatibility, compatibilityLevel, compatibilityPolicy: policy, normalize } = request.body
+  request.refuseAllBut(['compatibility', 'compatibilityLevel', 'compatibilityPolicy', 'normalize'])
   const level = compatibility ?? compatibilityLevel
   const changes: Settings = {
     ...((Boolean(level) || (policy ?? normalize) === undefined) && {
@@ -101,6 +101,7 @@ async function setConfig(request: RegistryCall): Promise<object> {
 
 async function setMode(request: RegistryCall): Promise<Settings> {
   const { subject } = request.action
+  request.refuseAllBut(['mode'])
   const mode = choiceOf('mode', request.body['mode'], modes, 'invalidMode')
   const state = await request.registry.log.catchUp()
   if (mode === 'IMPORT' && state.settingsOf(subject).mode !== mode && !request.flag('force')) {

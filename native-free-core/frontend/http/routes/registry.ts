@@ -222,7 +222,12 @@ async function listReferrers(request: RegistryCall): Promise<number[]> {
   return request.page(ids.filter((id) => request.state.usesOf(id).some(request.lists)).sort((a, b) => a - b))
 }
 
+const schemaFields = ['schema', 'schemaType', 'references', 'metadata', 'id', 'guid', 'version']
+/** A program may post a version as it has read it from a registry. */
+const versionFields = ['subject', 'ts', 'deleted', 'schemaTags']
+
 async function registerSchema(request: RegistryCall): Promise<object> {
+  request.refuseAllBut([...schemaFields, ...versionFields, 'propagateSchemaTags'])
   const row = await (await request.offered()).register()
   return mayBeOldJava(request.call) ? { id: row.id } : request.versionDocument(row)
 }

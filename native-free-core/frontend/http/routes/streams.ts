@@ -150,7 +150,10 @@ const rows: readonly Omit<Route, 'section' | 'path'>[] = [
 ]
 
 function routesAt(path: string, section: string, nameSuffix: string): Route[] {
-  return rows.map((row) => ({ ...row, name: row.name + nameSuffix, section, path, ignoresUnknownQuery: true }))
+  return rows.map((row) => {
+    const ignoresUnknownQuery = row.method === 'GET' || row.method === 'HEAD'
+    return { ...row, name: row.name + nameSuffix, section, path, ignoresUnknownQuery }
+  })
 }
 
 export const streamRoutes: readonly Route[] = [

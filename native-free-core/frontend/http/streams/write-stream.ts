@@ -17,7 +17,7 @@ export async function createStream(call: Call): Promise<void> {
   const name = nameOf(call)
   const settings = { contentType: contentTypeOf(call), ...lifetimeOf(call), fork: forkOf(call), closes: closes(call) }
   const body = await call.body(streams.largestAppendBytes(name))
-  const { kind, state } = await streams.create(call, name, { ...settings, body })
+  const { kind, state } = await call.storing(streams.create(call, name, { ...settings, body }))
   const headers = { 'content-type': state.contentType, ...positionHeaders(state) }
   if (kind === 'created') call.answer(201, { ...headers, location: locationOf(call) })
   else call.answer(200, headers)
@@ -41,7 +41,9 @@ async function append(call: Call): Promise<void> {
   const streams = streamsOf(call.services)
   const name = nameOf(call)
   const body = await call.body(streams.largestAppendBytes(name))
-  const outcome = await streams.append(call, name, { contentType, body, closes: closes(call), seq, producer })
+  const outcome = await call.storing(
+    streams.append(call, name, { contentType, body, closes: closes(call), seq, producer }),
+  )
   const headers = positionHeaders(outcome.state)
   if (outcome.producer !== undefined) {
     headers['producer-epoch'] = String(outcome.producer.epoch)
@@ -63,7 +65,8 @@ async function appendAsItArrives(call: Call, contentType: string): Promise<void>
   let state: StreamState | undefined
   const store = async (body: Uint8Array, isLast: boolean): Promise<StreamState> => {
     const piece = { contentType, body, closes: isLast, firstOffset: state?.firstOffset }
-    return (await streams.append(call, name, piece).catch(state === undefined ? undefined : brokenOff)).state
+    return (await call.storing(streams.append(call, name, piece)).catch(state === undefined ? undefined : brokenOff))
+      .state
   }
   for (let body = await call.nextChunk(maxBytes); body !== undefined; body = await call.nextChunk(maxBytes)) {
     state = await store(body, false)

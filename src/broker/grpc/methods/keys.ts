@@ -38,11 +38,9 @@ export const keyMethods: readonly GrpcMethod[] = [
     const headers = record.headers.map((header) => ({ key: encodeUtf8(header.key), value: header.value ?? null }))
     const builder = new RecordBatchBuilder(256)
     builder.append(key, value, timestampMs, headers)
-    const { offset } = await run(call, putKey, {
-      partitionId,
-      expectedOffset: expectationOf(condition),
-      batch: builder.finish(),
-    })
+    const { offset } = await call.storing(
+      run(call, putKey, { partitionId, expectedOffset: expectationOf(condition), batch: builder.finish() }),
+    )
     return { partition, offset: BigInt(offset) }
   }),
 

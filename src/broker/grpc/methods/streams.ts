@@ -55,7 +55,7 @@ export const streamMethods: readonly GrpcMethod[] = [
     }
     const contentType =
       checkedContentType(request.contentType || undefined) ?? (await streams.head(call, name, 'append')).contentType
-    const { kind, state } = await streams.append(call, name, { contentType, body, closes, producer })
+    const { kind, state } = await call.storing(streams.append(call, name, { contentType, body, closes, producer }))
     return { state: messageOf(state), duplicate: kind === 'repeated' }
   }),
 

@@ -49,8 +49,6 @@ interface OpenAppend {
   readonly hasSkips: boolean
   /** The marks that follow its batches, by partition id. */
   readonly marks: Map<number, number>
-  /** Its batches that were sent after all earlier ones of their partition had been answered. */
-  readonly oldest: Set<SplitBatch>
   readonly answered: Promise<unknown>
 }
 
@@ -127,7 +125,7 @@ export class Appender {
     append.canResend = this.opening.canResend
     const split = new SplitRecords(call, topic, message, append)
     const stored = this.stored.get(number)
-    const [marks, oldest] = [new Map<number, number>(), new Set<SplitBatch>()]
+    const marks = new Map<number, number>()
     for (const batch of split.batches) {
       const { partitionId, builder, gapCount } = batch
       const mark = this.sentMarks.get(partitionId) ?? 0
@@ -138,12 +136,12 @@ export class Appender {
       batch.baseSequence = baseSequence
       const baseOffset = stored?.get(partitionId)
       if (baseOffset !== undefined) Object.assign(batch, { baseOffset, isSettled: true, error: undefined })
-      if (mark === (this.answeredMarks.get(partitionId) ?? 0)) oldest.add(batch)
+      batch.isOldest = mark === (this.answeredMarks.get(partitionId) ?? 0)
       marks.set(partitionId, next)
       this.sentMarks.set(partitionId, next)
     }
     const { answered } = await this.sender.send(split)
-    return { number, topic, split, hasSkips: append.skips !== undefined, marks, oldest, answered }
+    return { number, topic, split, hasSkips: append.skips !== undefined, marks, answered }
   }
 
   /** Never rejects. */
@@ -163,6 +161,7 @@ export class Appender {
   private answer({ number, topic, split, marks, hasSkips }: OpenAppend): void {
     for (const [partitionId, mark] of marks) this.answeredMarks.set(partitionId, mark)
     this.answeredCount++
+    this.call.unreportedWrites -= split.batches.filter(({ builder }) => builder.recordCount > 0).length
     this.disorderCount = 0
     this.isCareful &&= hasSkips
     this.stored.delete(number)
@@ -200,13 +199,13 @@ export class Appender {
   }
 
   /**
-   * If a partition's oldest batch is out of sequence, the partition has forgotten the producer, or skipped records have
-   * left a gap. It has stored none of the open batches, so they start again in a new epoch. Any other batch may just
-   * have overtaken an earlier one.
+   * If a partition's oldest batch is out of sequence, its marks are stale, or its leader is too old to skip a gap. It
+   * has stored none of the open batches, so they start again in a new epoch. Any other batch may just have overtaken an
+   * earlier one.
    */
-  private renewedMarks({ oldest, marks }: OpenAppend, unordered: readonly SplitBatch[]): Record<number, bigint> {
+  private renewedMarks({ marks }: OpenAppend, unordered: readonly SplitBatch[]): Record<number, bigint> {
     const renewed: Record<number, bigint> = {}
-    for (const { partitionId, error } of unordered.filter((batch) => oldest.has(batch))) {
+    for (const { partitionId, error } of unordered.filter(({ isOldest }) => isOldest)) {
       if (this.opening.identity.isTransactional) throw new StreamBusError('TRANSACTION_ABORTABLE', error!.message)
       const mark = (Math.floor(marks.get(partitionId)! / epochUnit) + 1) * epochUnit
       this.answeredMarks.set(partitionId, mark)

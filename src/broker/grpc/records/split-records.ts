@@ -11,9 +11,10 @@ import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { TopicImage } from '#core/cluster/metadata/metadata-image.js'
 import { maxMessageBytesOf } from '#core/frontend/requests/batch-size.js'
 import { murmur2 } from '#core/storage/log/murmur2.js'
-import { batchHeaderBytes } from '#core/storage/log/record-batch.js'
+import { batchHeaderBytes, SequenceMark, withSequenceMark } from '#core/storage/log/record-batch.js'
 import type { GrpcCall } from '../grpc-call.js'
 import { BatchWriter, recordGrowthBytes } from './batch-writer.js'
+import { checkRepeat, staleMarks } from './check-repeat.js'
 import { memoryOf } from './protobuf.js'
 import type { Append } from './parse-records.js'
 import { skippedBy } from './refusals.js'
@@ -26,6 +27,8 @@ export interface SplitBatch {
   readonly builder: BatchWriter
   identity: ProducerIdentity
   baseSequence: number
+  /** Whether all of the producer's earlier batches for the partition are answered. */
+  isOldest: boolean
   /** -1 if the batch was stored earlier, and its offset is no longer known. */
   baseOffset: number
   error?: StreamBusError
@@ -42,6 +45,8 @@ export class SplitRecords {
   readonly batches: SplitBatch[] = []
   /** Holds the batches until they are answered. */
   readonly block: Block
+  /** The timestamp of records that came without one. */
+  readonly nowMs: number
   private readonly partitions: number[]
   private readonly skipped: ReadonlyMap<number, boolean> | undefined
 
@@ -79,12 +84,13 @@ export class SplitRecords {
         builder,
         identity: noIdentity,
         baseSequence: -1,
+        isOldest: false,
         baseOffset: -1,
         gapCount: 0,
         isSettled: false,
       })
     }
-    const nowMs = trueTimeOr(loop.timeMs())
+    const nowMs = (this.nowMs = trueTimeOr(loop.timeMs()))
     if (skipped === undefined) this.partitions.forEach((one, index) => builders[one]!.add(records, index, nowMs))
     else this.addUnskipped(records, skipped, nowMs)
     for (const batch of this.batches) {
@@ -159,12 +165,12 @@ export class BatchSender {
   }
 
   /** Resolves when all batches are on their way. `answered` resolves when each has its offset or its error. */
-  async send({ batches, block }: SplitRecords): Promise<{ readonly answered: Promise<unknown> }> {
+  async send({ batches, block, nowMs }: SplitRecords): Promise<{ readonly answered: Promise<unknown> }> {
     const answers: Promise<void>[] = []
     for (const batch of batches) {
       if (batch.isSettled) continue
       while (this.isFullFor(batch.builder.sizeBytes)) await new Promise<void>((resolve) => (this.wake = resolve))
-      answers.push(this.store(batch))
+      answers.push(this.store(batch, nowMs))
     }
     return { answered: Promise.all(answers).then(() => this.call.services.context.router.blocks.release(block)) }
   }
@@ -176,18 +182,33 @@ export class BatchSender {
     return inFlightBytes > 0 && inFlightBytes + sizeBytes > maxInFlightBytesPerConnection
   }
 
-  private async store(batch: SplitBatch): Promise<void> {
-    try {
-      batch.baseOffset = await this.call.produce(
-        batch.partitionId,
-        this.amend(batch.builder.finish(batch.identity, batch.baseSequence)),
-      )
-    } catch (thrown) {
-      const error = StreamBusError.from(thrown)
-      // A partition doesn't recognise a part of a batch that it has stored, but it has gone past that part's sequence.
-      const isStoredPart = batch.gapCount > 0 && error instanceof BatchRefusalError && error.isPast(batch.baseSequence)
-      if (!isStoredPart && error.name !== 'DUPLICATE_SEQUENCE_NUMBER') batch.error = error
-    }
+  private async store(batch: SplitBatch, defaultMs: number): Promise<void> {
+    const { call } = this
+    const { partitionId } = batch
+    const bytes = this.amend(batch.builder.finish(batch.identity, batch.baseSequence))
+    // In a new epoch, the partition wouldn't recognise an attempt that a frozen broker still holds.
+    if (batch.isOldest) withSequenceMark(bytes, SequenceMark.skipsGap)
+    let isRepeat = false
+    const baseOffset = await call
+      .produce(partitionId, bytes, () => (isRepeat = true))
+      .catch((thrown: unknown) => this.refused(batch, StreamBusError.from(thrown)))
     this.wake?.()
+    batch.baseOffset = baseOffset
+    if (!isRepeat) return
+    await checkRepeat(call, { partitionId, where: `partition ${batch.partition}`, baseOffset, bytes, defaultMs }).catch(
+      (thrown: unknown) => {
+        batch.error = StreamBusError.from(thrown)
+        if (batch.error.name === 'INVALID_REQUEST') call.unreportedWrites--
+      },
+    )
+  }
+
+  private refused(batch: SplitBatch, error: StreamBusError): -1 {
+    // A partition doesn't recognise a part of a batch that it has stored, but it has gone past that part's sequence.
+    const isStoredPart = batch.gapCount > 0 && error instanceof BatchRefusalError && error.isPast(batch.baseSequence)
+    if (isStoredPart) this.call.unreportedWrites++
+    // A partition remembers five batches, and a client has at most five open appends.
+    else batch.error = error.name === 'DUPLICATE_SEQUENCE_NUMBER' ? staleMarks() : error
+    return -1
   }
 }
