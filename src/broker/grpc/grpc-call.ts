@@ -80,9 +80,9 @@ export class GrpcCall extends OpenCall {
     return bytes
   }
 
-  override produce(partitionId: number, bytes: Uint8Array): Promise<number> {
+  override produce(partitionId: number, bytes: Uint8Array, onDuplicate?: () => void): Promise<number> {
     this.endIfLate()
-    return super.produce(partitionId, bytes)
+    return super.produce(partitionId, bytes, onDuplicate)
   }
 
   override tick(nowMs: number): void {
