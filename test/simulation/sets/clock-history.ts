@@ -34,6 +34,8 @@ class ClockHistory {
     const random = new Random(seed)
     this.cluster = new SetCluster(random, random.pick([3, 3, 4, 5]), 256 * 1024)
     this.clocks = new SetClocks(this.cluster)
+    // The files are as old as the old records, so only their timestamps protect the young ones.
+    for (const { disk } of this.cluster.brokers) disk.nowMs = () => this.clocks.trueMs - 2 * hourMs
     this.areAllWrong = seed % 3 === 0
     const retention = { 'retention.ms': String(hourMs) }
     this.young = this.cluster.createTopic('young', 4, { ...retention, 'message.timestamp.type': 'LogAppendTime' })
