@@ -134,12 +134,14 @@ describe('a topic by key', () => {
   }
 
   it('finds huge keys, binary keys, and keys in unusual partitions', async () => {
-    const keys = await create('odd', 3)
+    // Only the state of a flow takes a key in any partition.
+    const topic = 'odd.state'
+    const configs = { 'key.index': 'latest', 'cleanup.policy': 'compact', 'segment.bytes': 32 << 20 }
+    await client.admin().createTopic({ name: topic, partitions: 3, configs })
+    const keys = `/v1/topics/${topic}/keys`
     const huge = 'h'.repeat(2000)
-    const records = [0, 1, 2].map((partition) => ({ topic: 'odd', key: 'k', partition, value: `${partition}` }))
-    await client
-      .producer()
-      .sendBatch([...records, ...upTo(4).map((id) => ({ topic: 'odd', key: huge + id, value: `${id}` }))])
+    const records = [0, 1, 2].map((partition) => ({ topic, key: 'k', partition, value: `${partition}` }))
+    await client.producer().sendBatch([...records, ...upTo(4).map((id) => ({ topic, key: huge + id, value: `${id}` }))])
     expect(await http.ok(`GET ${keys}/k`)).to.equal(partitionForKey(Buffer.from('k'), 3))
     expect(await http.ok(`GET ${keys}/6b?partition=1&keyEncoding=hex`)).to.equal(1)
     expect(valuesOf(await allOf(`${keys}?prefix=k&limit=1`))).to.deep.equal([0, 1, 2])

@@ -435,11 +435,11 @@ export class ShardAdapter {
   }
 
   /** Answers with the bad records of `this.batch`. Returns false if there is nothing to list. */
-  private refuseRecords(port: ReplyPort, requestId: number, code: number, { config }: Partition): boolean {
+  private refuseRecords(port: ReplyPort, requestId: number, code: number, { config, keyRules }: Partition): boolean {
     const { bytes, at, lengthBytes, refusalDetail } = this.batch
     const batch = new RecordBatchView(bytes.subarray(at, at + lengthBytes))
     if (batch.recordCount < 2 || batch.codec !== 0) return false
-    const indexes = findBadRecords(batch, { code, limits: config, nowMs: this.shard.commit.nowMs })
+    const indexes = findBadRecords(batch, { code, keys: keyRules, limits: config, nowMs: this.shard.commit.nowMs })
     if (indexes.length > 0) port.refuseRecords(requestId, code, refusalDetail, batch.recordCount, indexes)
     return indexes.length > 0
   }

@@ -377,7 +377,7 @@ export class PackedBatches {
     const problem = await checkRecords(waiting, batch, records, () => this.turns.turn(account, 'records'), isRefused)
     // The search doesn't yield to other work, so a huge batch gets no list.
     if (problem !== 'ok' && batch.recordCount <= recordsPerTurn) {
-      const indexes = findBadRecords(batch, { code: codeOf(problem), limits, nowMs }, records)
+      const indexes = findBadRecords(batch, { code: codeOf(problem), keys: waiting.keys, limits, nowMs }, records)
       if (indexes.length > 0) waiting.badRecords = indexes
     }
     return problem

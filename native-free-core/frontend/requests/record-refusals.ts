@@ -13,6 +13,9 @@ import type { BatchProblem } from '#core/storage/log/record-batch.js'
 /** The problems that a program can put into a record. The others come from a faulty client library. */
 const recordProblems: Partial<Record<BatchProblem, string>> = {
   keyless: 'the record is without a key, but its topic is compacted',
+  misplacedKey:
+    "the record's key belongs in another partition, where reads by key look for it; name no partition, and give " +
+    'librdkafka partitioner=murmur2_random',
   headerCount: 'the record has more than 10,000 headers',
   headerName: 'the record has a header whose name is null or not UTF-8',
 }

@@ -6,6 +6,7 @@ import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import type { TopicConfig } from '#core/base/config/topic-config.js'
 import { errorTable } from '#core/base/errors/error-table.js'
 import { problemIn } from './batch-refusal.js'
+import { isMisplaced, type KeyRules } from './key-rules.js'
 import { type RecordBatchView, RecordReader } from './record-batch.js'
 
 export type TimeLimits = Pick<TopicConfig, 'timestampBeforeMaxMs' | 'timestampAfterMaxMs'>
@@ -13,6 +14,7 @@ export type TimeLimits = Pick<TopicConfig, 'timestampBeforeMaxMs' | 'timestampAf
 export interface Refused {
   /** See batch-refusal.ts. */
   readonly code: number
+  readonly keys: KeyRules
   readonly limits: TimeLimits | undefined
   readonly nowMs: number
 }
@@ -39,8 +41,10 @@ export function findBadRecords(batch: RecordBatchView, refused: Refused, records
   return indexes
 }
 
-function testFor({ code, limits, nowMs }: Refused): ((record: RecordReader) => boolean) | undefined {
+function testFor({ code, keys, limits, nowMs }: Refused): ((record: RecordReader) => boolean) | undefined {
   if (problemIn(code) === 'keyless') return (record) => record.keyStart < 0
+  if (problemIn(code) === 'misplacedKey')
+    return ({ bytes, keyStart, keyEnd }) => keyStart >= 0 && isMisplaced(keys, bytes, keyStart, keyEnd)
   if (code !== errorTable.INVALID_TIMESTAMP.code || limits === undefined) return undefined
   return (record) => isBadTime(record.timestamp, limits, nowMs)
 }

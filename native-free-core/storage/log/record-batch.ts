@@ -162,6 +162,7 @@ export const batchProblems = {
   migrating: ['TOPIC_MIGRATING', 'is for a topic that is being migrated'],
   copied: ['INVALID_TOPIC_EXCEPTION', 'is a copy, but its topic is not being migrated'],
   misplaced: ['OUT_OF_ORDER_SEQUENCE_NUMBER', 'is a copy that does not begin at the end of the log'],
+  misplacedKey: ['INVALID_RECORD', 'has a key that belongs in another partition; in librdkafka, use murmur2_random'],
 } as const satisfies Record<string, readonly [ErrorName, string]>
 
 export type BatchProblem = keyof typeof batchProblems

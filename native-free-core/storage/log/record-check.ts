@@ -6,7 +6,7 @@
  * in place: a function that returns value and position took 6 ns more. Nothing is allocated or thrown.
  */
 import { isUtf8 } from '#core/base/bytes/utf8.js'
-import { anyKeys } from './key-rules.js'
+import { anyKeys, isMisplaced } from './key-rules.js'
 import { type BatchProblem, maxRecordHeaders, minRecordBytes } from './record-batch.js'
 import { maxVarint32Bytes, maxVarint64Bytes } from './varint.js'
 
@@ -48,6 +48,7 @@ export class RecordCheck {
     let at = start
     let until = last
     const { keys } = this
+    const checksPlaces = keys.partitionCount > 1
     for (let index = first; index < until; index++) {
       this.index = index
       if (end - at < minRecordBytes) return 'records'
@@ -106,6 +107,7 @@ export class RecordCheck {
         if (keys.needsKeys) return 'keyless'
         if (at >= stop) return 'recordLength'
       } else if ((zigzag & 1) === 1 || zigzag >>> 1 >= stop - at) return 'recordLength'
+      else if (checksPlaces && isMisplaced(keys, bytes, at, at + (zigzag >>> 1))) return 'misplacedKey'
       at += zigzag >>> 1
 
       zigzag = bytes[at++]!
