@@ -31,7 +31,46 @@ describe("a flow's time", () => {
       await running
       expect(at.warnings).to.eql([])
     })
+
+    it(`counts an import that follows an earlier run, also in a partition that was empty: ${how}`, async () => {
+      await at.create({ in: 2, out: 1 })
+      for (const partition of [0, 1, 0]) {
+        const startMs = 1000 * (await at.values('out')).length
+        await at.send(
+          'in',
+          [1, 2, 3].map((afterMs) => ['a', 1, startMs + afterMs, partition]),
+        )
+        await counting(undefined, how).run(at.toEnd)
+      }
+      expect(await at.values('out')).to.eql([3, 3, 3])
+      expect(at.warnings).to.eql([])
+    })
+
+    it(`counts an import that follows a silence: ${how}`, async () => {
+      await at.create({ in: 2, out: 1 })
+      const running = counting(200, how).run(at.live)
+      for (const [index, partition] of [0, 1, 0].entries()) {
+        await at.send(
+          'in',
+          [1, 2, 3].map((afterMs) => ['a', 1, 1000 * index + afterMs, partition]),
+        )
+        await until(async () => (await at.values('out')).length > index || at.warnings.length > 0)
+      }
+      expect(await at.values('out')).to.eql([3, 3, 3])
+      await at.client.close()
+      await running
+    })
   }
+
+  it('keeps a record for good if a silence has closed its window', async () => {
+    await at.create({ in: 1, out: 1 })
+    for (const timeMs of [10, 20]) {
+      await at.send('in', [['a', timeMs, timeMs]])
+      await counting(undefined, 'direct').run(at.toEnd)
+    }
+    expect([await at.values('out'), await at.entries('app.n.late')]).to.eql([[1], [['a', 20]]])
+    expect((await at.client.admin().describeTopic('app.n.late')).configs['retention.ms']).to.equal('-1')
+  })
 
   it('loads a table first, past a deletion and a row from the future', async () => {
     await at.create({ in: 1, rows: 1, out: 1 })

@@ -165,22 +165,23 @@ export class FlowStream<Value, Key = string> {
     const sizeMs = durationMs('size', options?.size, 1)
     const everyMs = durationMs('every', options.every ?? sizeMs, Math.ceil(sizeMs / maxWindowsPerRecord))
     if (everyMs > sizeMs) throw usage(`every is ${options.every}, more than the size`, 'Use at most the size.')
-    const plan = { sizeMs, everyMs, lateness: latenessOf(this.graph, options) }
-    const aggregate: FlowWindows<Value>['aggregate'] = (name, initial, add) =>
-      this.followedBy({ kind: 'window' }, windowStep(name, this.graph.topicOf(name), plan, foldOf(initial, add)))
+    const aggregate: FlowWindows<Value>['aggregate'] = (name, initial, add) => {
+      const topic = this.graph.topicOf(name)
+      const plan = { sizeMs, everyMs, lateness: latenessOf(this.graph, topic, options) }
+      return this.followedBy({ kind: 'window' }, windowStep(name, topic, plan, foldOf(initial, add)))
+    }
     return { aggregate, count: (name) => aggregate(name, 0, increment) }
   }
 
   /** Divides the records of each key into sessions, which end at a pause. */
   sessions(options: SessionOptions<Value>): FlowSessions<Value> {
     checkOptions('sessions()', options, { gap: 1, grace: 1, late: 1 })
-    const plan = { gapMs: durationMs('gap', options?.gap, 1), lateness: latenessOf(this.graph, options) }
+    const gapMs = durationMs('gap', options?.gap, 1)
     const aggregate: FlowSessions<Value>['aggregate'] = (name, initial, add, merge) => {
       checkFunction('merge of aggregate()', merge)
-      return this.followedBy(
-        { kind: 'sessions' },
-        sessionStep(name, this.graph.topicOf(name), { ...plan, merge }, foldOf(initial, add)),
-      )
+      const topic = this.graph.topicOf(name)
+      const plan = { gapMs, merge, lateness: latenessOf(this.graph, topic, options) }
+      return this.followedBy({ kind: 'sessions' }, sessionStep(name, topic, plan, foldOf(initial, add)))
     }
     return { aggregate, count: (name) => aggregate(name, 0, increment, (earlier, later) => earlier + later) }
   }
@@ -252,7 +253,7 @@ export class FlowStream<Value, Key = string> {
     checkOptions('joinStream()', options, { within: 1, grace: 1, late: 1 })
     checkFunction('joinStream()', join.combine)
     const withinMs = durationMs('within', options?.within)
-    const step = streamJoinStep(name, topic, withinMs, latenessOf(this.graph, options), join)
+    const step = streamJoinStep(name, topic, withinMs, latenessOf(this.graph, topic, options), join)
     return this.followedBy({ kind: 'joinStream' }, step, [FlowStream.nodeOf('joinStream()', other)])
   }
 

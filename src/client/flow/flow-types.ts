@@ -21,8 +21,8 @@ export interface FlowOptions {
   /** The topic for records on which a step throws. It is created if missing. Default: such a record ends the run. */
   readonly deadLetters?: string | undefined
   /**
-   * When a partition is read to its end and stays silent for this long, its time follows the clock, this far behind.
-   * Default `30s`. With false, only records move the time.
+   * When a partition is read to its end and stays silent for this long, the clock closes its windows and fires its
+   * timers, this far behind. Default `30s`. With false, only records do.
    */
   readonly idle?: Duration | false | undefined
 }
@@ -75,7 +75,7 @@ export interface SinkOptions<Value> {
 export interface LateOptions<Value> {
   /** How long to wait for them. Default `5s`. */
   readonly grace?: Duration | undefined
-  /** The topic for those that come even later. Default: they are only counted. */
+  /** The topic for those that come even later. Default: `FLOW.NAME.late`, which the flow creates. */
   readonly late?: FlowTopic<Value> | undefined
 }
 

@@ -64,6 +64,8 @@ export class Graph {
   readonly idleMs: number
   readonly sources = new Map<string, Source>()
   readonly sinks = new Map<string, CodedTopic>()
+  /** The topics that keep the late records of steps without the option `late`. */
+  readonly lateTopics = new Set<string>()
   readonly nodes: Node[] = []
   private readonly ownTopics = new Set<string>()
   private isSealed = false
@@ -155,7 +157,7 @@ export class Graph {
       throw usage(`deadLetters is "${deadLetters}", which the flow reads itself`, 'Name another topic.')
     }
     const stored = this.nodes.flatMap(({ step }) => step.stores?.map(({ topic }) => topic) ?? step.passesTo ?? [])
-    const taken = stored.find((topic) => sinks.has(topic) || topic === deadLetters)
+    const taken = [...stored, ...this.lateTopics].find((topic) => sinks.has(topic) || topic === deadLetters)
     if (taken !== undefined) throw usage(`the flow writes to ${taken}, which is a step's own topic`, 'Rename either.')
   }
 }

@@ -4,6 +4,9 @@
  *
  * Behind a `keyBy`, records of many partitions mix, and a fast one must not make the records of a slow one late. So the
  * time there is the lowest that those partitions have announced, in records without a key.
+ *
+ * Silence doesn't move the time, because old records may follow it. It only allows the task to move the time as far as
+ * its open windows and timers need.
  */
 import { isUtf8, textOfUtf8 } from '#core/base/bytes/utf8.js'
 import type { ConsumedRecord } from '../consumed-record.js'
@@ -18,10 +21,12 @@ export type InputRecord = Pick<
   'topic' | 'partition' | 'offset' | 'timestampMs' | 'key' | 'value' | 'headers' | 'keyText' | 'text'
 >
 
+/** One with neither time withdraws the partition's earlier ones, because old records follow. */
 export interface Announcement {
   readonly partition: number
   readonly partitions: number
   readonly timeMs: number
+  readonly quietMs?: number | undefined
 }
 
 export function headerTexts({ headers }: InputRecord): FlowRecord<unknown>['headers'] {
@@ -37,6 +42,10 @@ export class Input {
   readonly tables: Emit[] = []
   timeMs = -1
   committedTimeMs = -1
+  /** How far the time may move without a record, because the partition is quiet. */
+  quietMs = -1
+  /** Whether `quietMs` may be lower than the next stage believes. The task clears it. */
+  hasWoken = true
   /** The next record. The five fields below describe it. */
   record: InputRecord | undefined
   kind: 'value' | 'deletion' | 'skipped' | 'announcement' | 'error' = 'skipped'
@@ -45,7 +54,7 @@ export class Input {
   timestampMs = -1
   isTombstone = false
   /** It isn't stored, because announcements are repeated. */
-  private readonly announced = new Map<number, number>()
+  private readonly announced = new Map<number, Pick<Announcement, 'timeMs' | 'quietMs'>>()
   private announcerCount = 0
   private readonly takesNull: boolean
 
@@ -64,6 +73,8 @@ export class Input {
       this.kind = 'error'
       this.value = error
     }
+    const hasTime = this.source.kind !== 'rekeyed' && !this.isTombstone && this.timestampMs >= 0
+    if (hasTime && this.timestampMs < this.quietMs) this.setQuiet(-1)
   }
 
   /** Returns where the record stands among those of other inputs. One from the future must not hold back its own. */
@@ -75,17 +86,33 @@ export class Input {
     if (timeMs > this.timeMs) this.timeMs = timeMs
   }
 
+  setQuiet(quietMs: number): void {
+    if (quietMs < this.quietMs) this.hasWoken = true
+    this.quietMs = quietMs
+  }
+
   applyAnnouncement(): void {
-    const { partition, partitions, timeMs } = this.value as Announcement
-    this.announced.set(partition, timeMs)
+    const { announced } = this
+    const { partition, partitions, timeMs, quietMs } = this.value as Announcement
+    // An import into a quiet topic reaches the other partitions too, so each must confirm that it is still quiet.
+    const isWithdrawal = timeMs < 0 && quietMs === undefined
+    if (isWithdrawal && [...announced.values()].every((one) => one.quietMs !== undefined)) {
+      for (const [other, one] of announced) announced.set(other, { timeMs: one.timeMs })
+    }
+    announced.set(partition, { timeMs, quietMs })
     this.announcerCount = Math.max(this.announcerCount, partitions)
-    if (this.announced.size >= this.announcerCount) this.reach(Math.min(...this.announced.values()))
+    if (announced.size < this.announcerCount) return this.setQuiet(-1)
+    const all = [...announced.values()]
+    this.reach(Math.min(...all.map((one) => one.timeMs)))
+    this.setQuiet(Math.min(...all.map((one) => one.quietMs ?? one.timeMs)))
   }
 
   abort(): void {
     this.record = undefined
     this.timeMs = this.committedTimeMs
     this.announced.clear()
+    if (this.source.kind === 'rekeyed') this.quietMs = -1
+    this.hasWoken = true
   }
 
   private decodeRekeyed(record: InputRecord): Input['kind'] {

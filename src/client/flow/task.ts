@@ -23,8 +23,17 @@ export interface Failure {
 /** How far from the clock the times of each output topic may be. */
 export type TimeLimits = ReadonlyMap<string, { readonly aheadMs: number; readonly behindMs: number }>
 
+/** What a task must know of the topics that it writes. */
+export interface Outputs {
+  readonly timeLimits: TimeLimits
+  /** For the topic of a `keyBy`. */
+  partitionCountOf(topic: string): number
+}
+
 interface Clock extends StepHost {
   timeMs: number
+  /** What is due by this time fires. It is ahead of `timeMs` if an input is quiet. */
+  dueMs: number
   readonly node: Node
   readonly lags: readonly { readonly input: Input; readonly lagMs: number }[]
   readonly expiries: Expiry[]
@@ -49,15 +58,15 @@ export class Task {
   private readonly graph: Graph
   private readonly undoLog = new UndoLog()
   private readonly clocks: Clock[] = []
-  private readonly timeLimits: TimeLimits
+  private readonly outputs: Outputs
   private current: InputRecord | undefined
   private nowMs = 0
   private outputBefore = 0
   private lateBefore = 0
 
   /** The stage must list only the sources that have this partition. */
-  constructor(graph: Graph, stage: Stage, partition: number, timeLimits: TimeLimits = new Map()) {
-    this.timeLimits = timeLimits
+  constructor(graph: Graph, stage: Stage, partition: number, outputs: Outputs) {
+    this.outputs = outputs
     this.graph = graph
     this.partition = partition
     const rank = ({ source }: Input): number => (source.kind === 'table' ? 0 : 1)
@@ -111,11 +120,14 @@ export class Task {
   fire(nowMs: number): boolean {
     let left = firingsPerCall
     this.nowMs = nowMs
+    for (const input of this.inputs) if (input.hasWoken) this.withdrawAnnouncements()
     for (const clock of this.clocks) {
-      clock.timeMs = timeOf(clock, nowMs)
+      readTime(clock, nowMs)
       for (const expiry of clock.expiries) {
-        for (let cell = dueIn(expiry, clock.timeMs); cell !== undefined; cell = dueIn(expiry, clock.timeMs)) {
-          if (left-- === 0 || !this.fireOne(expiry, cell)) return false
+        for (let cell = dueIn(expiry, clock.dueMs); cell !== undefined; cell = dueIn(expiry, clock.dueMs)) {
+          if (left-- === 0) return false
+          reach(clock, cell.timeMs + expiry.afterMs)
+          if (!this.fireOne(expiry, cell)) return false
         }
       }
     }
@@ -124,10 +136,17 @@ export class Task {
 
   /** Returns the time to announce in each topic behind a `keyBy`, if a later step needs it. */
   announcements(partitions: number): [topic: string, text: string][] {
-    return this.clocks.flatMap(({ node: { step }, timeMs }): [string, string][] => {
-      const announcement: Announcement = { partition: this.partition, partitions, timeMs }
-      return step.passesTo === undefined || timeMs < 0 ? [] : [[step.passesTo, JSON.stringify(announcement)]]
+    return this.clocks.flatMap(({ node: { step }, timeMs, dueMs }): [string, string][] => {
+      const quietMs = dueMs > timeMs ? dueMs : undefined
+      const announcement: Announcement = { partition: this.partition, partitions, timeMs, quietMs }
+      return step.passesTo === undefined || dueMs < 0 ? [] : [[step.passesTo, JSON.stringify(announcement)]]
     })
+  }
+
+  /** Writes an announcement to each partition of its topic. */
+  announce(topic: string, value: string): void {
+    const count = this.outputs.partitionCountOf(topic)
+    for (let partition = 0; partition < count; partition++) this.output.push({ topic, partition, value })
   }
 
   commit(): void {
@@ -140,10 +159,21 @@ export class Task {
   abort(): void {
     for (const store of this.stores.values()) store.abort()
     for (const input of this.inputs) input.abort()
-    for (const clock of this.clocks) clock.timeMs = -1
+    for (const clock of this.clocks) clock.timeMs = clock.dueMs = -1
     this.output.length = 0
     this.stop = undefined
     this.commit()
+  }
+
+  /** This must precede the old records that end a silence, or the next stage would close their windows at once. */
+  private withdrawAnnouncements(): void {
+    const withdrawal: Announcement = { partition: this.partition, partitions: 0, timeMs: -1 }
+    for (const input of this.inputs) input.hasWoken = false
+    for (const clock of this.clocks) {
+      const { passesTo } = clock.node.step
+      clock.dueMs = clock.timeMs
+      if (passesTo !== undefined) this.announce(passesTo, JSON.stringify(withdrawal))
+    }
   }
 
   private fireOne(expiry: Expiry, cell: TimedCell): boolean {
@@ -172,7 +202,7 @@ export class Task {
   }
 
   private checkTime(topic: string, timestampMs: number): void {
-    const limits = this.timeLimits.get(topic)
+    const limits = this.outputs.timeLimits.get(topic)
     if (limits === undefined) return
     if (timestampMs - this.nowMs > limits.aheadMs)
       throw timeError(timestampMs, `further in the future than message.timestamp.after.max.ms of ${topic} allows`)
@@ -210,6 +240,7 @@ export class Task {
       node,
       expiries,
       timeMs: -1,
+      dueMs: -1,
       lags: feeding.map((input) => ({ input, lagMs: node.lagsMs.get(input.source.name)! })),
       store: (topic, Class) => {
         if (!this.stores.has(topic)) this.stores.set(topic, new Class(topic, this.undoLog))
@@ -224,11 +255,21 @@ export class Task {
   }
 }
 
-function timeOf({ node, lags }: Clock, nowMs: number): number {
-  if (node.step.time === 'clock') return nowMs
-  let timeMs = Number.MAX_SAFE_INTEGER
-  for (const { input, lagMs } of lags) timeMs = Math.min(timeMs, input.timeMs - lagMs)
-  return timeMs
+function readTime(clock: Clock, nowMs: number): void {
+  const followsClock = clock.node.step.time === 'clock'
+  clock.timeMs = clock.dueMs = followsClock ? nowMs : Number.MAX_SAFE_INTEGER
+  if (followsClock) return
+  for (const { input, lagMs } of clock.lags) {
+    clock.timeMs = Math.min(clock.timeMs, input.timeMs - lagMs)
+    clock.dueMs = Math.min(clock.dueMs, Math.max(input.timeMs, input.quietMs) - lagMs)
+  }
+}
+
+/** Moves quiet inputs to the time of what fires. Their times are stored, so a closed window stays closed. */
+function reach(clock: Clock, timeMs: number): void {
+  if (timeMs <= clock.timeMs) return
+  clock.timeMs = timeMs
+  for (const { input, lagMs } of clock.lags) input.reach(timeMs + lagMs)
 }
 
 function dueIn({ store, afterMs }: Expiry, timeMs: number): TimedCell | undefined {

@@ -11,6 +11,7 @@ import type { Duration, FlowCounts, FlowOptions, FlowRecord, FlowTopic } from '.
 import { codedTopic, Graph } from './graph.js'
 import { headerTexts, type InputRecord } from './input.js'
 import { stopError } from './running/reporter.js'
+import { storedCodecs } from './state/stored-codecs.js'
 import { Task } from './task.js'
 
 /** A record that a test sends. */
@@ -39,8 +40,9 @@ export class FlowTest {
   /** @internal */
   constructor(graph: Graph) {
     this.graph = graph
-    this.tasks = graph.stages().map((stage) => new Task(graph, stage, 0))
-    for (const topic of graph.sinks.keys()) this.unread.set(topic, [])
+    const outputs = { timeLimits: new Map(), partitionCountOf: () => 1 }
+    this.tasks = graph.stages().map((stage) => new Task(graph, stage, 0, outputs))
+    for (const topic of [...graph.sinks.keys(), ...graph.lateTopics]) this.unread.set(topic, [])
     if (graph.deadLetters !== undefined) this.unread.set(graph.deadLetters, [])
   }
 
@@ -61,11 +63,11 @@ export class FlowTest {
     this.settle()
   }
 
-  /** Moves the clock forward, and the time of every topic up to it. Windows close and timers fire. */
+  /** Moves the clock forward, while every topic is quiet. Windows close and timers fire. */
   advance(duration: Duration): void {
     this.nowMs += durationMs('the duration', duration)
     for (const { inputs } of this.tasks) {
-      for (const input of inputs) if (input.source.kind !== 'rekeyed') input.reach(this.nowMs)
+      for (const input of inputs) if (input.source.kind !== 'rekeyed') input.setQuiet(this.nowMs)
     }
     this.settle()
   }
@@ -74,7 +76,8 @@ export class FlowTest {
   read<Value = unknown, Key = string>(topic: FlowTopic<Value, Key>): FlowRecord<Value, Key>[] {
     const given = codedTopic(topic)
     const records = named(this.unread, given.name, 'writes no topic').splice(0)
-    const codecs = typeof topic === 'string' ? this.graph.sinks.get(topic) : given
+    const own = this.graph.lateTopics.has(given.name) ? storedCodecs : undefined
+    const codecs = typeof topic === 'string' ? (this.graph.sinks.get(topic) ?? own) : given
     return records.map((record) => ({
       key: (codecs ? codecs.key.decode(record.key) : record.keyText()) as Key,
       value: (codecs ? codecs.value.decode(record.value) : record.text()) as Value,

@@ -102,6 +102,37 @@ describe('a flow', () => {
     expect(test.counts).to.eql({ records: 5, late: 1, deadLetters: 0 })
   })
 
+  it('keeps the late records of each step in a topic of its own, with all that JSON would lose', () => {
+    const test = testFlow((app) => {
+      const input = app.from<number>('in').map((timeMs) => new Set([timeMs]))
+      input.window({ size: 10, grace: 0 }).count('window')
+      input.sessions({ gap: 10, grace: 0 }).count('session')
+      input.joinStream('join', app.from('other'), { within: 10, grace: 0 }, () => 1)
+    })
+    test.advance(100)
+    sendAt(test, [100], 'other')
+    sendAt(test, [100, 8])
+    for (const step of ['window', 'session', 'join']) {
+      expect(test.read(`test.${step}.late`)).to.eql([{ key: 'a', value: new Set([8]), timestampMs: 8, headers: {} }])
+    }
+  })
+
+  for (const keyBys of [0, 1, 2]) {
+    it(`counts old records that follow a silence, unless it has closed their window: ${keyBys} keyBy`, () => {
+      const test = testFlow((app) => {
+        let input = app.from('in')
+        for (let index = 0; index < keyBys; index++) input = input.keyBy(`by${index}`, () => 'all')
+        input.window({ size: 10, grace: 0 }).count('n').to('out')
+      })
+      for (const times of [[], [1, 2], [3, 10, 11, 12], [50]]) {
+        sendAt(test, times)
+        test.advance('1d')
+      }
+      expect(valuesOf(test).map(({ startMs, value }: any) => `${startMs}: ${value}`)).to.eql(['0: 2', '10: 3', '50: 1'])
+      expect(valuesOf(test, 'test.n.late')).to.eql([3])
+    })
+  }
+
   it("never takes one window's results as late in the next, with or without keyBy", () => {
     const test = testFlow((app) => {
       const counts = app

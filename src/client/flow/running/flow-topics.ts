@@ -12,8 +12,8 @@ import { type FlowContext, persistently } from './run-context.js'
 
 /** Segments are small, because only full ones are compacted or deleted. */
 const common = { 'segment.bytes': 32 * 1024 * 1024, 'max.message.bytes': maxLetterBytes }
-/** These records keep their times, so retention could delete them unread. The flow deletes what it has processed. */
-const rekeyedConfigs = { ...common, 'retention.ms': -1, 'message.timestamp.after.max.ms': Number.MAX_SAFE_INTEGER }
+/** Records wait here until they are handled: by the flow behind a `keyBy`, and by the user if they are late. */
+const keepingConfigs = { ...common, 'retention.ms': -1, 'message.timestamp.after.max.ms': Number.MAX_SAFE_INTEGER }
 const stateConfigs = { ...common, 'cleanup.policy': 'compact' }
 
 type Topics = Map<string, TopicInfo>
@@ -27,10 +27,13 @@ export function prepareTopics(context: FlowContext): Promise<Topics> {
     for (const { name } of named) topics.set(name, await client.topics.refresh(name, { signal }))
     for (const source of sources.filter(({ kind }) => kind === 'rekeyed')) {
       const { name, partitions = defaultPartitions(stages, source, topics) } = source
-      await ensure(context, name, partitions, rekeyedConfigs, 'retention.ms')
+      await ensure(context, name, partitions, keepingConfigs, 'retention.ms')
       topics.set(name, await client.topics.refresh(name, { signal }))
     }
     for (const stage of stages) await prepareState(context, stage, topics)
+    for (const name of graph.lateTopics) {
+      await client.admin().createTopic({ name, configs: keepingConfigs, ifNotExists: true }, { signal })
+    }
     if (graph.deadLetters !== undefined) await new DeadLetters(client, graph.deadLetters, graph.name).prepare()
     await requireOffsetsForState(context)
     return topics

@@ -43,7 +43,10 @@ export class OwnedTask {
     const sources = stage.sources.filter(({ name }) => partOf(name))
     this.context = context
     this.partitionCount = partitionCountOf(stage, context.topics)
-    this.task = new Task(context.graph, { ...stage, sources }, parts[0]!.partition, context.timeLimits)
+    this.task = new Task(context.graph, { ...stage, sources }, parts[0]!.partition, {
+      timeLimits: context.timeLimits,
+      partitionCountOf: (topic) => context.topics.get(topic)!.partitions.length,
+    })
     this.readers = this.task.inputs.map((input) => new InputReader(host, input, partOf(input.source.name)!))
   }
 
@@ -171,8 +174,6 @@ export class OwnedTask {
     if (announcements.join() === this.announced && sinceMs < repeatMs) return
     this.announced = announcements.join()
     this.announcedAtMs = nowMs
-    for (const [topic, value] of announcements) {
-      for (const { partition } of context.topics.get(topic)!.partitions) task.output.push({ topic, partition, value })
-    }
+    for (const [topic, value] of announcements) task.announce(topic, value)
   }
 }

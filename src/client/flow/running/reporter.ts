@@ -70,6 +70,9 @@ export class Reporter {
     this.reportedLateCount += count
     this.lateReportedAtMs = nowMs
     const what = `got ${count} ${count === 1 ? 'record' : 'records'} too late for a window or a join`
-    this.warn(what, "Raise the step's grace, or keep such records with its option late: 'TOPIC'.")
+    this.warn(
+      what,
+      `They are in ${this.name}.STEP.late, or in the step's own late topic. Raise its grace to count them.`,
+    )
   }
 }

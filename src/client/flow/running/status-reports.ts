@@ -58,7 +58,7 @@ export async function withStatusReports(
   await send('ended', '', lastReportMs)
 }
 
-function shapeOf({ nodes, sources, sinks, deadLetters = '' }: Graph): FlowShape {
+function shapeOf({ nodes, sources, sinks, lateTopics, deadLetters = '' }: Graph): FlowShape {
   // A keyBy is one step for its user, although it writes a topic and then reads it.
   const shown = nodes.filter(({ source }) => source?.kind !== 'rekeyed')
   const indexOf = (node: Node): number =>
@@ -68,7 +68,7 @@ function shapeOf({ nodes, sources, sinks, deadLetters = '' }: Graph): FlowShape 
   return {
     inputs: [...sources.values()].filter(({ kind }) => kind !== 'rekeyed').map(({ name }) => name),
     outputs: [...sinks.keys()],
-    inner: [...new Set(nodes.flatMap(ownTopicsOf))],
+    inner: [...new Set(nodes.flatMap(ownTopicsOf)), ...lateTopics],
     deadLetters,
     steps: shown.map((node) => ({
       kind: node.kind,

@@ -88,7 +88,7 @@ export class Upkeep {
     }
   }
 
-  /** Moves the time of the partitions that have been at their end for `silenceMs`. */
+  /** Lets the clock close windows in the partitions that have been at their end for `silenceMs`. */
   private async followClock(silenceMs: number): Promise<void> {
     const { graph, stages } = this.context
     if (graph.idleMs === Number.POSITIVE_INFINITY) return
@@ -111,7 +111,7 @@ export class Upkeep {
         const isAtEnd = isPrompt && !reader.isLagging && reader.committedOffset >= (ends[index] ?? Number.NaN)
         reader.quietSinceMs = isAtEnd ? (reader.quietSinceMs ?? askedAtMs) : undefined
         if (reader.quietSinceMs === undefined || askedAtMs - reader.quietSinceMs < silenceMs) continue
-        reader.input.reach(askedAtMs - this.context.graph.idleMs)
+        reader.input.setQuiet(askedAtMs - this.context.graph.idleMs)
       }
     })
   }

@@ -6,6 +6,7 @@ import { type BytesLike, bytesOrNull, headerPairs, headersToBytes } from '../../
 import { checkUnrounded, durationMs, newKey, synchronous } from '../checks.js'
 import type { LateOptions, SinkOptions } from '../flow-types.js'
 import type { CodedTopic, Graph } from '../graph.js'
+import { storedCodecs } from '../state/stored-codecs.js'
 import { textOfValue } from '../state/stored-value.js'
 import type { Emit, Step, StepHost } from '../step.js'
 
@@ -52,15 +53,17 @@ export interface Lateness {
   start(host: StepHost): Emit
 }
 
-export function latenessOf<Value>(graph: Graph, { grace = '5s', late }: LateOptions<Value>): Lateness {
-  const sink = late === undefined ? undefined : graph.addSink(late)
+/** `topic` is that of the step. */
+export function latenessOf<Value>(graph: Graph, topic: string, { grace = '5s', late }: LateOptions<Value>): Lateness {
+  const sink = late === undefined ? { name: `${topic}.late`, ...storedCodecs } : graph.addSink(late)
+  if (late === undefined) graph.lateTopics.add(sink.name)
   return {
     graceMs: durationMs('grace', grace),
     start(host) {
-      const write = sink && writerOf(host, sink)
+      const write = writerOf(host, sink)
       return (value, key, timestampMs) => {
         host.countLate()
-        write?.(value, key, timestampMs)
+        write(value, key, timestampMs)
       }
     },
   }
