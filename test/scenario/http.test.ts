@@ -93,7 +93,8 @@ describe('the HTTP API', () => {
 
   it('says which partitions stored their records when another refuses', async () => {
     const records = numbers(9).map((key) => ({ key: `${key}`, value: 0, timestamp: key === 8 ? 2 * startMs : startMs }))
-    expect(await http.problem(`POST ${await topic('partly', 2)}`, records)).to.match(/stored their records: \d$/)
+    const problem = await http.problem(`POST ${await topic('partly', 2)}`, records)
+    expect(problem).to.match(/stored their records: \d; what was sent may be stored$/)
   })
 
   it('stores lines as they arrive, in batches that fit, up to the first wrong one', async () => {

@@ -6,7 +6,7 @@ import { expect } from 'chai'
 import { type Broker, type Client, connect, startBroker, type StreamBusError } from '#src/index.js'
 import { HttpClient, valuesOf } from '../support/http-client.js'
 import { LossyRelay } from '../support/lossy-relay.js'
-import { runCli } from '../support/run-cli.js'
+import { type CliResult, runCli } from '../support/run-cli.js'
 import { until } from '../support/until.js'
 
 const outcomeOf = (write: Promise<unknown>): Promise<StreamBusError> => write.catch((error) => error) as Promise<never>
@@ -152,15 +152,16 @@ describe('a write whose answer is lost', () => {
   })
 
   it('is named by the command line, unlike a line that is refused', async () => {
-    await alter({ 'max.message.bytes': '1000' })
-    relay.loseAfter = 'a line'
-    const input = `a line\n`
+    const summaryOf = ({ stderr }: CliResult) => JSON.parse(/^{"summary".*/m.exec(stderr)![0]).summary
+    relay.loseFromBytes = 2000
+    const input = 'x'.repeat(2000)
     const lost = await runCli(['produce', topic, '--json', '--timeout', '2', '--server', relay.address], {
       stdin: input,
     })
-    expect(JSON.parse(lost.stdout)).to.include({ failed: 1, mayBeStored: '1' })
-    const refused = await runCli(['produce', topic, '--json', '--server', broker.url], { stdin: 'x'.repeat(2000) })
-    expect(JSON.parse(refused.stdout)).to.include({ failed: 1 }).and.not.have.property('mayBeStored')
+    expect(summaryOf(lost)).to.include({ failed: 1, mayBeStored: '1' })
+    await alter({ 'max.message.bytes': '1000' })
+    const refused = await runCli(['produce', topic, '--json', '--server', broker.url], { stdin: input })
+    expect(summaryOf(refused)).to.include({ failed: 1 }).and.not.have.property('mayBeStored')
   })
 
   describe('over HTTP', () => {

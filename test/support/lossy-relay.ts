@@ -10,8 +10,8 @@ export class LossyRelay {
   isLosing = false
   /** What the broker has sent on connections that lose answers, or whose client has gone. */
   lost = ''
-  /** Losing begins when a client sends this text. The Node.js client's mask is zero. */
-  loseAfter: string | undefined
+  /** It begins to lose when a client sends this much at once. */
+  loseFromBytes = Number.POSITIVE_INFINITY
   private readonly clients = new Set<Socket>()
   private readonly brokers = new Set<Socket>()
   private readonly server = createServer((client) => this.accept(client))
@@ -38,7 +38,7 @@ export class LossyRelay {
     this.brokers.add(broker)
     for (const socket of [client, broker]) socket.on('error', () => {})
     client.on('data', (bytes) => {
-      if (this.loseAfter !== undefined && bytes.includes(this.loseAfter)) this.isLosing = true
+      if (bytes.length >= this.loseFromBytes) this.isLosing = true
       broker.write(bytes)
     })
     broker.on('data', (bytes) => {

@@ -48,7 +48,7 @@ export class IncomingBatch implements BatchFacts {
     return this.view.getInt32(this.at + BatchLayout.leaderEpochAt)
   }
 
-  /** Reads the header without checking it. Use it only for a batch that a broker wrote. */
+  /** Reads the header without checking it. Use it only for a batch that is valid, or that a broker wrote. */
   readHeader(): void {
     const { view, at } = this
     this.recordCount = view.getInt32(at + BatchLayout.lastOffsetDeltaAt) + 1

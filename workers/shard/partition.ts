@@ -19,14 +19,17 @@ import { EntryType } from '#core/storage/journal/entry-format.js'
 import { refusalCode } from '#core/storage/log/batch-refusal.js'
 import { isCopied } from '#core/storage/log/copied-batch.js'
 import type { KeyRules } from '#core/storage/log/key-rules.js'
-import type { ProducerState } from '#core/storage/log/producer-state.js'
+import type { ProducerState, ProducerVerdict } from '#core/storage/log/producer-state.js'
 import {
   assignBatch,
   BatchAttribute,
   batchBaseOffset,
   BatchLayout,
   batchMaxTimestamp,
+  checkProducedBatch,
   correctMaxTimestamp,
+  isSequenceMark,
+  validateBatch,
 } from '#core/storage/log/record-batch.js'
 import type { Journal } from '../shared/journal.js'
 import type { PartitionFigures } from '#core/threads/mailbox/partition-board.js'
@@ -215,8 +218,8 @@ export class Partition {
     if (refusal !== 0) return refusal
     if (origin === Origin.client) {
       const problem = this.refusalOfBatch(batch)
-      if (problem !== 0 && !this.hasAgedSinceStored(batch, problem)) return problem
-      const known = this.replica.check(batch)
+      if (problem !== 0 && !this.isStoredAlready(batch)) return problem
+      const known = this.verdictOn(batch)
       if (known.kind === 'error') {
         batch.refusalDetail = known.expected
         return this.refuseSequence(errorTable[known.error].code, known.expected, completion, requestId)
@@ -320,9 +323,20 @@ export class Partition {
     waiting.push(completion, requestId, this.replica, offset)
   }
 
-  /** A retry's timestamps can be too old by now, although its first attempt is in the log. */
-  private hasAgedSinceStored(batch: IncomingBatch, refusal: number): boolean {
-    return refusal === errorTable.INVALID_TIMESTAMP.code && this.replica.check(batch).kind === 'duplicate'
+  /** A retry can break the topic's rules by now, or be too old, although its first attempt is in the log. */
+  private isStoredAlready(batch: IncomingBatch): boolean {
+    const { bytes, view, at, lengthBytes } = batch
+    if (this.config.takesCopies || isCopied(view, at, lengthBytes)) return false
+    if (validateBatch(bytes, view, at, lengthBytes) !== 'ok' || checkProducedBatch(view, at) !== 'ok') return false
+    batch.readHeader()
+    return this.verdictOn(batch).kind === 'duplicate'
+  }
+
+  private verdictOn(batch: IncomingBatch): ProducerVerdict {
+    const { producerId, producerEpoch, baseSequence, recordCount, sequenceMark } = batch
+    if (!isSequenceMark(sequenceMark)) return this.replica.check(batch)
+    const producers = this.replica.newestStateOf(producerId)
+    return producers.check(producerId, producerEpoch, baseSequence, recordCount, sequenceMark)
   }
 
   private refusalOfBatch(batch: IncomingBatch): number {
@@ -334,12 +348,8 @@ export class Partition {
     if (this.config.takesCopies && batchBaseOffset(view, at) !== this.logEndOffset) return refusalCode('misplaced')
     const isClosed = batch.serial >= 0 && commit.steadyMs < this.closedToTransactionsUntilMs
     if (isClosed && !this.replica.newestStateOf(batch.producerId).has(batch.producerId)) return tooManyProducers
-    return gate.refusalOfProducer(
-      this,
-      batch.producerId,
-      batch.mayHaveAnySequence ? 0 : batch.baseSequence,
-      commit.steadyMs,
-    )
+    const mayBeFirst = batch.mayHaveAnySequence || isSequenceMark(batch.sequenceMark)
+    return gate.refusalOfProducer(this, batch.producerId, mayBeFirst ? 0 : batch.baseSequence, commit.steadyMs)
   }
 
   /**

@@ -107,8 +107,7 @@ function newProducer(): StreamProducer {
 }
 
 function forgotten(cause: unknown): StreamBusError {
-  const message = 'an append got no answer, and the stream no longer remembers this writer'
-  return new StreamBusError('UNKNOWN_PRODUCER_ID', message, {
+  return new StreamBusError('UNKNOWN_PRODUCER_ID', 'the stream has forgotten this writer', {
     cause,
     remedy: 'Read the stream to see if it was stored.',
   })

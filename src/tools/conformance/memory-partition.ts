@@ -31,8 +31,9 @@ export class MemoryPartition {
   /**
    * Returns the offset of a duplicate batch, or undefined if the batch is new. Throws if an earlier batch is missing.
    */
-  offsetOf({ producerId, producerEpoch, baseSequence, recordCount }: RecordBatchView): number | undefined {
-    const verdict = this.producers.check(producerId, producerEpoch, baseSequence, recordCount)
+  offsetOf(batch: RecordBatchView): number | undefined {
+    const { producerId, producerEpoch, baseSequence, recordCount, partitionLeaderEpoch: mark } = batch
+    const verdict = this.producers.check(producerId, producerEpoch, baseSequence, recordCount, mark)
     if (verdict.kind === 'error') {
       const { code, meaning } = errorTable[verdict.error]
       throw new StreamBusError(verdict.error, `${meaning}${refusalDetail(code, verdict.expected)}`)

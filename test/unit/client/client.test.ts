@@ -254,14 +254,19 @@ describe('client', () => {
       expect(error.name).to.equal('UNKNOWN_TOPIC_OR_PARTITION')
     })
 
-    it('asks for metadata again when another cluster answers', async () => {
+    it('gives up what is in doubt, and asks for metadata again, when another cluster answers', async () => {
       broker.addTopic('t')
       const producer = client.producer({ lingerMs: 0 })
       await producer.send({ topic: 't', value: 'old' })
-      broker.topics.clear()
-      broker.clusterId = 'f'.repeat(32)
-      broker.addTopic('t')
-      broker.dropAll()
+      broker.plan = (api) => {
+        if (api !== Api.Produce) return 'answer'
+        broker.plan = () => 'answer'
+        broker.topics.clear()
+        broker.clusterId = 'f'.repeat(32)
+        broker.addTopic('t')
+        return 'drop before'
+      }
+      expect(await failureOf(producer.send({ topic: 't', value: 'in doubt' }))).to.include({ mayBeStored: true })
       await producer.send({ topic: 't', value: 'new' })
       expect(broker.values('t')).to.deep.equal(['new'])
     })

@@ -32,15 +32,18 @@ class Partition {
   readonly bad = new Set<number>()
   readonly state = new ProducerState()
   isOld = false
+  /** A shard recognises a repeat whatever its records are. A front end checks schemas before that. */
+  looksForRepeatFirst = false
 
   take(bytes: Uint8Array): number | StreamBusError {
     const batch = new RecordBatchView(bytes)
     const numbers: number[] = []
     for (const record = new RecordReader().over(batch); record.next(); ) numbers.push(record.timestamp)
     const bad = numbers.flatMap((n, index) => (this.bad.has(n) ? { index, message: 'bad' } : []))
-    if (bad.length > 0) return new BatchRefusalError('INVALID_RECORD', 'bad', bad)
-    const { producerId, baseSequence } = batch
-    const verdict = this.state.check(producerId, 0, baseSequence, numbers.length, this.isOld ? -1 : batch.leaderEpoch)
+    const { producerId, baseSequence, partitionLeaderEpoch: mark } = batch
+    const verdict = this.state.check(producerId, 0, baseSequence, numbers.length, this.isOld ? -1 : mark)
+    const isRepeat = this.looksForRepeatFirst && verdict.kind === 'duplicate'
+    if (bad.length > 0 && !isRepeat) return new BatchRefusalError('INVALID_RECORD', 'bad', bad)
     if (verdict.kind === 'error') return new BatchRefusalError(verdict.error, '', [], verdict.expected)
     if (verdict.kind === 'duplicate') return verdict.baseOffset
     this.state.append(producerId, 0, baseSequence, numbers.length, this.log.length, 0)
@@ -55,7 +58,7 @@ function newProducer(deliveryTimeoutMs: number): PartitionProducer {
 
 /** Returns the errors of the records that failed. */
 function play(random: Random, { change, isOld = false }: Weather): StreamBusError[] {
-  const partition = Object.assign(new Partition(), { isOld })
+  const partition = Object.assign(new Partition(), { isOld, looksForRepeatFirst: random.chance(0.5) })
   const producer = newProducer(12)
   const places: [ProduceBatch, number][] = []
   const frozen: Attempt[][] = []

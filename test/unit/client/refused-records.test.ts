@@ -37,14 +37,14 @@ function play(random: Random, { loss, change, isOld }: Weather): number {
     const bad = numbers.flatMap((n, index) => (isBad[n] ? { index, message: `${n}` } : [])).slice(0, 2)
     if (bad.length > 0) return new BatchRefusalError('INVALID_RECORD', bad[0]!.message, isOld ? [] : bad)
     const { producerId, baseSequence } = batch
-    const verdict = state.check(producerId, 0, baseSequence, numbers.length)
+    const verdict = state.check(producerId, 0, baseSequence, numbers.length, batch.partitionLeaderEpoch)
     if (verdict.kind === 'error') return new BatchRefusalError(verdict.error, '', [], isOld ? -1 : verdict.expected)
     if (verdict.kind === 'duplicate') return verdict.baseOffset
     state.append(producerId, 0, baseSequence, numbers.length, log.length, 0)
     return log.push(...numbers) - numbers.length
   }
 
-  const options = { batchBytes: 1000, deliveryTimeoutMs: 1000, maxInFlight: 5 }
+  const options = { batchBytes: 1000, deliveryTimeoutMs: 1000, maxInFlight: 5, backoff: { firstMs: 1, maxMs: 1 } }
   const producer = new PartitionProducer('t', 0, options, new BuilderPool(), () => {})
   const places: [ProduceBatch, number][] = []
   const answers: [ProduceBatch, number | StreamBusError][] = []
@@ -57,7 +57,7 @@ function play(random: Random, { loss, change, isOld }: Weather): number {
     }
     producer.seal()
     if (producer.needsIdentity) producer.setIdentity({ producerId: idCount++, producerEpoch: 0 })
-    for (let batch = producer.nextToSend(1e9 * step); batch !== undefined; batch = producer.nextToSend(1e9 * step)) {
+    for (let batch = producer.nextToSend(step); batch !== undefined; batch = producer.nextToSend(step)) {
       producer.sent(batch)
       answers.push([batch, answerTo(batch.bytes!)])
     }
@@ -67,7 +67,7 @@ function play(random: Random, { loss, change, isOld }: Weather): number {
       answers.length = 0
       producer.disconnected(new StreamBusError('NETWORK_EXCEPTION', 'lost'))
     } else if (typeof answer === 'number') producer.acknowledged(batch, answer)
-    else producer.refused(batch, answer, 1e9 * step, 0)
+    else producer.refused(batch, answer, step, 0)
   }
 
   expect(log, 'each record is stored once and in order').to.deep.equal([...new Set(log)].sort((a, b) => a - b))
@@ -77,8 +77,9 @@ function play(random: Random, { loss, change, isOld }: Weather): number {
       expect(log, 'an acknowledged record is stored').to.include(n)
       expect(batch.offsetOf(index)).to.be.oneOf(change > 0 ? [-1, log.indexOf(n)] : [log.indexOf(n)])
     } else {
-      expect([wasBad[n], error.message.replace('t-0: ', '')]).to.deep.equal([true, `${n}`])
-      if (change === 0) expect(log).not.to.include(n)
+      const message = error.mayBeStored ? `${n}; what was sent may be stored` : `${n}`
+      expect([wasBad[n], error.message.replace('t-0: ', '')]).to.deep.equal([true, message])
+      if (change === 0 || !error.mayBeStored) expect(log).not.to.include(n)
     }
   })
   return idCount
