@@ -3,6 +3,7 @@
  * Runs on: main. Touches: the topics' records (reads), the dead-letter topic.
  */
 import { encodeUtf8 } from '#core/base/bytes/utf8.js'
+import { recordTimeMs } from '#core/base/chaos/true-time.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { TopicImage } from '#core/cluster/metadata/metadata-image.js'
 import type { Asked, Letter, LetterOrder } from '#core/coordinators/share/messages.js'
@@ -85,7 +86,7 @@ async function batchOf(
   const key = copy?.key ?? null
   const { length } = target.partitions
   const builder = new RecordBatchBuilder(0)
-  builder.append(key, copy?.value ?? null, Math.floor(loop.timeMs()), headers)
+  builder.append(key, copy?.value ?? null, recordTimeMs(loop), headers)
   const { partitionId } = target.partitions[key === null ? partition % length : partitionForKey(key, length)]!
   return { partitionId, batch: builder.finish() }
 }

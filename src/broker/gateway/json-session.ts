@@ -5,7 +5,7 @@
  */
 import { copyOfBytes } from '#core/base/bytes/copy-bytes.js'
 import { Api, type ApiName, type ThrottledPush } from '#core/wire/protocol/codecs.generated.js'
-import { trueTimeOr } from '#core/base/chaos/true-time.js'
+import { recordTimeMs } from '#core/base/chaos/true-time.js'
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import { leavesDoubt, mayBeStored } from '#core/base/errors/may-be-stored.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
@@ -201,7 +201,7 @@ export class JsonSession extends Session {
   private *produce(request: JsonRequest, text: RequestFrame, startedMs: number): Sliced<void> {
     const topic = this.services.topicNamed(this, request['topic'] as string)
     const named = request['partition'] === undefined ? undefined : this.partitionOf(request)
-    const { bytes, firstKey } = yield* readRecords(text, trueTimeOr(eventLoop.timeMs()), maxMessageBytesOf(topic))
+    const { bytes, firstKey } = yield* readRecords(text, recordTimeMs(eventLoop), maxMessageBytesOf(topic))
     const { partition, partitionId } = named ?? this.partitionFor(topic, firstKey)
     const acks = request['acks'] === undefined || request['acks'] === 'all' ? -1 : (request['acks'] as number)
     const token = this.nextToken

@@ -2,6 +2,7 @@
  * Answers a PUT or DELETE of one key.
  * Runs on: main. Touches: the call's body and answer.
  */
+import { recordTimeMs } from '#core/base/chaos/true-time.js'
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import { maxMessageBytesOf } from '../../requests/batch-size.js'
 import { putKey } from '../../operations/keys.js'
@@ -19,7 +20,7 @@ export async function writeKey(call: Call, fields: KeyFields): Promise<void> {
   const maxBytes = Math.max(fixedLimits.keyRequestBytes, maxMessageBytesOf(topic))
   const value = call.method === 'DELETE' ? null : await call.body(maxBytes)
   const builder = new RecordBatchBuilder(256)
-  builder.append(bytes, value, call.services.context.loop.timeMs())
+  builder.append(bytes, value, recordTimeMs(call.services.context.loop))
   const { offset } = await call.storing(run(call, putKey, { partitionId, expectedOffset, batch: builder.finish() }))
   call.json(200, { partition, offset }, value === null ? {} : { etag: `"${offset}"` })
 }

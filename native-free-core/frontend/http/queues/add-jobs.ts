@@ -3,7 +3,7 @@
  * Runs on: main. Touches: the call's body and answer.
  */
 import { encodeUtf8 } from '#core/base/bytes/utf8.js'
-import { trueTimeOr } from '#core/base/chaos/true-time.js'
+import { recordTimeMs } from '#core/base/chaos/true-time.js'
 import { parseQuantity } from '#core/base/config/quantity.js'
 import { queueLimits } from '#core/base/config/queue-limits.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
@@ -27,7 +27,7 @@ export async function addJobs(call: Call, name: QueueName): Promise<void> {
   const producer = producerOf(call)
   const { cluster, loop } = call.services.context
   const body = await call.body(jsonBytesOf(cluster.image().topicByName(name.topic)))
-  const nowMs = Math.floor(trueTimeOr(loop.timeMs()))
+  const nowMs = recordTimeMs(loop)
   const jobs: NewJob[] = []
   const parsing = call.formats.parseJobs(utf8Of(body, 'the body', charsetOf(call)), nowMs, jobs)
   while (parsing.next().done !== true && !call.isClosed) await call.formats.turn(call)

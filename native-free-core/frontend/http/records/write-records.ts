@@ -4,7 +4,7 @@
  */
 import { ByteWriter } from '#core/base/bytes/byte-writer.js'
 import { encodeUtf8 } from '#core/base/bytes/utf8.js'
-import { trueTimeOr } from '#core/base/chaos/true-time.js'
+import { recordTimeMs } from '#core/base/chaos/true-time.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { noHeaders } from '#core/storage/log/record-batch-builder.js'
 import { TextReader, utf8Of } from '#core/base/text/text-reader.js'
@@ -157,5 +157,5 @@ async function* linesOf(call: Call, writer: RecordWriter, keptBytes = () => 0): 
 }
 
 function timeMs(call: Call): number {
-  return trueTimeOr(call.services.context.loop.timeMs())
+  return recordTimeMs(call.services.context.loop)
 }

@@ -4,7 +4,7 @@
  */
 import { create, toBinary } from '@bufbuild/protobuf'
 import { encodeUtf8, textOfUtf8 } from '#core/base/bytes/utf8.js'
-import { trueTimeOr } from '#core/base/chaos/true-time.js'
+import { recordTimeMs } from '#core/base/chaos/true-time.js'
 import type { TopicImage } from '#core/cluster/metadata/metadata-image.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { keepLetters } from '#core/frontend/admission/letter-topics.js'
@@ -84,7 +84,7 @@ export class DeadLetters {
     const { partitionId } =
       partitions[key === null ? partition % partitions.length : partitionForKey(key, partitions.length)]!
     const builder = new RecordBatchBuilder(0)
-    builder.append(key, value, trueTimeOr(call.services.context.loop.timeMs()), headers)
+    builder.append(key, value, recordTimeMs(call.services.context.loop), headers)
     await call.produce(partitionId, builder.finish())
     return true
   }

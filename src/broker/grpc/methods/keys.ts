@@ -4,7 +4,7 @@
  */
 import type { MessageInitShape } from '@bufbuild/protobuf'
 import { encodeUtf8 } from '#core/base/bytes/utf8.js'
-import { trueTimeOr } from '#core/base/chaos/true-time.js'
+import { recordTimeMs } from '#core/base/chaos/true-time.js'
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import { holdsStreams } from '#core/base/config/topic-kind.js'
 import type { TopicImage } from '#core/cluster/metadata/metadata-image.js'
@@ -34,7 +34,7 @@ export const keyMethods: readonly GrpcMethod[] = [
     if (record?.key === undefined) throw invalid('the record has no key')
     const { key, value = null, partition = partitionForKey(key, partitions.length) } = record
     const { partitionId } = call.services.partitionNamed(call, topic, partition)
-    const timestampMs = numberOf('timestamp_ms', record.timestampMs ?? trueTimeOr(call.services.context.loop.timeMs()))
+    const timestampMs = numberOf('timestamp_ms', record.timestampMs ?? recordTimeMs(call.services.context.loop))
     const headers = record.headers.map((header) => ({ key: encodeUtf8(header.key), value: header.value ?? null }))
     const builder = new RecordBatchBuilder(256)
     builder.append(key, value, timestampMs, headers)

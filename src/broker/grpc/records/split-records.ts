@@ -5,7 +5,7 @@
  */
 import type { Block } from '#core/base/bytes/block-pool.js'
 import { noIdentity, type ProducerIdentity } from '#core/client/partition-producer.js'
-import { trueTimeOr } from '#core/base/chaos/true-time.js'
+import { recordTimeMs } from '#core/base/chaos/true-time.js'
 import { BatchRefusalError } from '#core/base/errors/batch-refusal-error.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { TopicImage } from '#core/cluster/metadata/metadata-image.js'
@@ -90,7 +90,7 @@ export class SplitRecords {
         isSettled: false,
       })
     }
-    const nowMs = (this.nowMs = trueTimeOr(loop.timeMs()))
+    const nowMs = (this.nowMs = recordTimeMs(loop))
     if (skipped === undefined) this.partitions.forEach((one, index) => builders[one]!.add(records, index, nowMs))
     else this.addUnskipped(records, skipped, nowMs)
     for (const batch of this.batches) {
