@@ -175,26 +175,38 @@ describe('a bad record', () => {
       const { skips, refusals } = await call.send(append(0, keys)).take('resend')
       expect(refusals).to.have.length(1)
       expect(refusals[0]).to.nested.include({ index: 1, 'problem.name': 'MESSAGE_TOO_LARGE' })
+      expect(refusals[0].problem.message).to.not.contain('may be stored')
       expect((await call.send(append(0, keys, skips)).take('appended')).places.offsets).to.deep.equal([0, -1, 1])
       await call.finish()
     })
 
     it('loses and repeats nothing if it was stored before the rules changed, and the answer was lost', async () => {
       const topic = await newTopic(1, {})
-      const first = [append(0, ['a', undefined, 'b']), append(1, [undefined])]
+      const large = 'x'.repeat(600)
+      const first = [append(0, ['a', large, 'b']), append(1, [large, 'd'])]
       const [{ opened }] = await grpc.all('Produce', { open: { topic } }, ...first)
-      await client.admin().alterTopicConfig(topic, { 'cleanup.policy': 'compact' })
+      await client.admin().alterTopicConfig(topic, { 'max.message.bytes': 1024 })
       const open = [...first, append(2, ['c'])]
       const call = grpc.open('Produce', { open: { topic, ...opened, canResend: true } }, ...open)
       for (const number of [0, 1]) {
         const { skips, refusals } = await call.take('resend')
         expect(refusals.map(({ index }) => index)).to.deep.equal([1 - number])
+        expect(refusals[0].problem.message).to.contain('may be stored')
         open[number]!.append.skips = skips
         await call.send(...open.slice(number)).take('appended')
       }
-      expect((await call.take('appended')).places.offsets).to.deep.equal([4])
+      expect((await call.take('appended')).places.offsets).to.deep.equal([5])
       await call.finish()
-      expect(await grpc.values(topic)).to.deep.equal(['0a', '0-', '0b', '1-', '2c'])
+      expect(await grpc.values(topic)).to.deep.equal(['0a', `0${large}`, '0b', `1${large}`, '1d', '2c'])
+    })
+
+    it('is acknowledged if its partition recognises the repeat', async () => {
+      const topic = await newTopic(1, {})
+      const keyless = append(0, ['a', undefined])
+      const [{ opened }] = await grpc.all('Produce', { open: { topic } }, keyless)
+      await client.admin().alterTopicConfig(topic, { 'cleanup.policy': 'compact' })
+      const [, { appended }] = await grpc.all('Produce', { open: { topic, ...opened, canResend: true } }, keyless)
+      expect(appended.places.offsets).to.deep.equal([0, 1])
     })
   })
 })

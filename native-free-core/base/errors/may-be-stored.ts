@@ -21,9 +21,13 @@ export function leavesDoubt({ name }: StreamBusError): boolean {
   return doubtfulErrors.includes(name)
 }
 
+export function withDoubt(message: string): string {
+  return `${message.replace(/\.$/, '')}; what was sent may be stored`
+}
+
 /** Returns a copy that says "may be stored", in its message and in its field. Several records may share the original. */
 export function mayBeStored(error: StreamBusError): StreamBusError {
   if (error.mayBeStored) return error
-  const message = `${error.message.replace(/\.$/, '')}; what was sent may be stored`
+  const message = withDoubt(error.message)
   return Object.assign(withReason(new StreamBusError(error.name, message, error), error), { mayBeStored: true })
 }

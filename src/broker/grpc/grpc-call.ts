@@ -5,6 +5,7 @@
 import { create, type DescMessage, type MessageInitShape, toBinary } from '@bufbuild/protobuf'
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import type { ErrorName } from '#core/base/errors/error-table.js'
+import { mayBeStored } from '#core/base/errors/may-be-stored.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { rowOf } from '#core/frontend/auth/authorize.js'
 import type { ListedConnection } from '#core/frontend/figures/connection-state.js'
@@ -22,6 +23,7 @@ import { asTemporary, Status, statusOf, trailersOf } from './status.js'
 /** Proxies don't pass HTTP/2's pings on, so a quiet call gets an empty message. */
 const framing: Framing = { keepAlive: '\0'.repeat(messageHeadBytes), failure: () => '' }
 const maxNameLength = 64
+const inDoubt = { 'streambus-may-be-stored': 'true' }
 /** These are only raised before a request takes effect. */
 const harmless: ReadonlySet<ErrorName> = new Set(['KEY_INDEX_BUILDING', 'NOT_CONTROLLER', 'TOPIC_RESTORING'])
 /** The usual remedies of these errors speak of HTTP. */
@@ -98,7 +100,8 @@ export class GrpcCall extends OpenCall {
       'REQUEST_TIMED_OUT',
       `the call's grpc-timeout of ${this.header('grpc-timeout')} has passed`,
     )
-    exchange.trailers = { ...trailersOf(error), 'grpc-status': Status.DEADLINE_EXCEEDED }
+    const trailers = this.unreportedWrites > 0 ? { ...trailersOf(mayBeStored(error)), ...inDoubt } : trailersOf(error)
+    exchange.trailers = { ...trailers, 'grpc-status': Status.DEADLINE_EXCEEDED }
     this.end()
   }
 
@@ -176,7 +179,8 @@ export class GrpcCall extends OpenCall {
     if (remedy !== undefined) error = new StreamBusError(error.name, error.message, { remedy })
     const mayPass = error.retriable || statusOf(error) === 'UNAUTHENTICATED'
     const isSafe = mayPass && (this.reader === undefined || harmless.has(error.name))
-    this.exchange.trailers = { ...trailersOf(error), ...(isSafe && { 'streambus-retry': 'safe' }) }
+    const outcome = thrown.mayBeStored ? inDoubt : isSafe && { 'streambus-retry': 'safe' }
+    this.exchange.trailers = { ...trailersOf(error), ...outcome }
     this.end()
     // Behind a load balancer, only a new connection reaches a broker that has a majority.
     if (error.retriable && isCutOff) this.exchange.connection.retire()

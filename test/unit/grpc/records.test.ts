@@ -121,8 +121,9 @@ describe('gRPC', () => {
     const client = await connect(fixture.broker.url)
     await client.admin().deleteRecords(topic, 0, 'latest')
     await client.close()
-    const { message } = await failureOf(grpc.all('Produce', { open: { topic, ...opened } }, append(1)))
-    expect(message).to.contain('may be stored')
+    const failure = await failureOf(grpc.all('Produce', { open: { topic, ...opened } }, append(1)))
+    expect(failure.message).to.contain('may be stored')
+    expect(failure).to.nested.include({ 'trailers.streambus-may-be-stored': 'true' })
   })
 
   it('answers more than five appends in order, and those before a bad one', async () => {

@@ -17,7 +17,7 @@ import type { GrpcCall } from '../grpc-call.js'
 import { requireCurrent } from '../method.js'
 import { asAborted, asTemporary } from '../status.js'
 import { type Append, parseAppend } from './parse-records.js'
-import { namesRecords, refusalsIn, skipOf } from './refusals.js'
+import { inDoubt, namesRecords, refusalsIn, skipOf } from './refusals.js'
 import { BatchSender, type SplitBatch, SplitRecords } from './split-records.js'
 import { appendedMessage } from './write-records.js'
 
@@ -194,7 +194,7 @@ export class Appender {
     const isInDoubt = !isNew && this.answeredCount < maxBatchesInFlight
     const skips = refusals.map(({ index }) => skipOf(index, isInDoubt))
     this.awaited = number
-    const value = { number: BigInt(number), refusals, skips }
+    const value = { number: BigInt(number), refusals: isInDoubt ? refusals.map(inDoubt) : refusals, skips }
     this.sendResend = () => call.send(ProduceResponseSchema, { kind: { case: 'resend', value }, marks })
   }
 

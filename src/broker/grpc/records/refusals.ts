@@ -8,12 +8,18 @@
  */
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import { BatchRefusalError } from '#core/base/errors/batch-refusal-error.js'
+import { withDoubt } from '#core/base/errors/may-be-stored.js'
 import type { SplitBatch, SplitRecords } from './split-records.js'
 
 export interface Refusal {
   /** The record's index in its append. */
   readonly index: number
   readonly problem: { readonly name: string; readonly message: string; readonly remedy: string }
+}
+
+/** Returns the refusal of a record that an earlier call may have stored. */
+export function inDoubt({ index, problem }: Refusal): Refusal {
+  return { index, problem: { ...problem, message: withDoubt(problem.message) } }
 }
 
 export function skipOf(index: number, keepsSequence: boolean): number {

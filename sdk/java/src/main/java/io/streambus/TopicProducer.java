@@ -58,6 +58,10 @@ final class TopicProducer {
   private boolean opened;
   private boolean closed;
   private long number = ThreadLocalRandom.current().nextInt(Integer.MAX_VALUE);
+
+  /** Appends below this number were sent on an earlier call, which may have stored them. */
+  private long firstNumberOfCall;
+
   private int partitionCount;
   private int maxAppendBytes = FULL_BYTES;
   private long waitingBytes;
@@ -163,6 +167,7 @@ final class TopicProducer {
     if (response.hasOpened()) {
       identity.setProducer(response.getOpened().getProducer());
       opened = true;
+      firstNumberOfCall = number;
       open.forEach(append -> call.send(append.request()));
     } else if (response.hasResend()) {
       skip(response.getResend());
@@ -188,8 +193,10 @@ final class TopicProducer {
     open.addFirst(new Append(request.build(), oldest.records(), oldest.doubtful()));
     for (var refusal : resend.getRefusalsList()) {
       PendingRecord pending = oldest.records().get(refusal.getIndex());
-      var error =
-          StreamBusException.of(Status.Code.INVALID_ARGUMENT, refusal.getProblem()).notStored();
+      var error = StreamBusException.of(Status.Code.INVALID_ARGUMENT, refusal.getProblem());
+      if (request.getAppend().getNumber() >= firstNumberOfCall) {
+        error = error.notStored();
+      }
       pending.refusal = error;
       if (!pending.abandoned) {
         owner.report(topic, List.of(pending), error);

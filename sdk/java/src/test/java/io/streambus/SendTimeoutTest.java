@@ -86,6 +86,29 @@ class SendTimeoutTest {
   }
 
   @Test
+  void aRefusedRecordMayBeStoredOnlyIfAnEarlierCallSentIt() throws Exception {
+    var repeated = client.send("t", NewRecord.of("repeated"));
+    var call = open();
+    call.await(ProduceRequest::hasAppend);
+    call.responses().onError(Status.UNAVAILABLE.asException());
+    call = open();
+    assertTrue(refuse(call, repeated).mayBeStored());
+    assertFalse(refuse(call, client.send("t", NewRecord.of("new"))).mayBeStored());
+  }
+
+  private static StreamBusException refuse(
+      Exchange<ProduceRequest, ProduceResponse> call, CompletableFuture<Receipt> future)
+      throws InterruptedException {
+    call.await(ProduceRequest::hasAppend);
+    var response = ProduceResponse.newBuilder();
+    var refusal = response.getResendBuilder().addSkips(0).addRefusalsBuilder();
+    refusal.getProblemBuilder().setName("INVALID_RECORD");
+    call.send(response.build());
+    store(call, -1);
+    return assertThrows(StreamBusException.class, () -> Futures.await(future));
+  }
+
+  @Test
   void boundsTheWaitForBufferSpace() throws Exception {
     var large = NewRecord.of(new byte[11 << 20]);
     var first = client.send("t", large);
