@@ -4,7 +4,14 @@
  */
 import { cpSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { expect } from 'chai'
-import { type ArchivedBroker, ArchiveStage, failureOf, numbered, objectsHolding } from '../support/archive-fixture.js'
+import {
+  type ArchivedBroker,
+  ArchiveStage,
+  failureOf,
+  numbered,
+  objectsHolding,
+  tiered,
+} from '../support/archive-fixture.js'
 import { runCli } from '../support/run-cli.js'
 import { until } from '../support/until.js'
 
@@ -142,14 +149,23 @@ describe('a restore', () => {
     expect(await one.stream('GET', 'chats/stream/b?offset=-1')).to.include({ text: 'hello' })
   })
 
-  it('refuses what retention would delete at once, until the operator chooses', async () => {
-    await one.admin.createTopic({ name: 'brief', configs: { 'retention.ms': '60000' } })
-    await one.write('brief', 0, 3, 0, () => ({ timestampMs: Date.now() - 55_000 }))
+  it('starts retention over, and asks before it restores tiered records that would expire at once', async () => {
+    const rewritten = { aged: {}, 'aged-tail': { 'remote.storage.enable': 'true' } }
+    for (const [name, configs] of Object.entries(rewritten)) {
+      await one.admin.createTopic({ name, configs: { ...configs, 'retention.ms': '60000' } })
+      await one.write(name, 0, 3, 0, () => ({ timestampMs: Date.now() - 55_000 }))
+    }
+    await one.admin.createTopic({ name: 'brief', configs: tiered })
+    await one.write('brief', 0, 3)
+    await one.tier('brief', 3)
+    await one.admin.alterTopicConfig('brief', { 'retention.ms': '6000' })
     const { number } = await one.point()
     const request = { topics: ['brief'], as: 'brief-kept', at: { number } }
     await until(async () => /would soon delete 100 %/.test(await failureOf(one.manage('planRestore', request))))
     await one.restore({ ...request, configs: { 'retention.ms': '-1' } })
-    expect(await one.read('brief-kept')).to.deep.equal(numbered(0, 3))
+    for (const name of Object.keys(rewritten)) await one.restore({ ...request, topics: [name], as: `${name}-kept` })
+    for (const name of ['brief', ...Object.keys(rewritten)])
+      expect(await one.read(`${name}-kept`), name).to.deep.equal(numbered(0, 3))
   })
 
   it('names what is wrong with a request', async () => {

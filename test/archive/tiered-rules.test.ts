@@ -92,8 +92,8 @@ describe('archived records', () => {
       const configs = { 'remote.storage.enable': 'false' }
       await one.restore({ topics: [name], as: `${name}-copy`, configs })
       // By the time that a later topic's record has expired, retention has looked at the copy.
-      await one.admin.createTopic({ name: `${name}-witness` })
-      await one.write(`${name}-witness`, 0, 1, 0, () => ({ timestampMs: 0 }))
+      await one.admin.createTopic({ name: `${name}-witness`, configs: { 'retention.ms': '1' } })
+      await one.write(`${name}-witness`, 0, 1)
       await until(() => one.localStart(`${name}-witness`) === 1)
       expect(await startOf(one, `${name}-copy`)).to.equal(0)
       expect(await one.read(`${name}-copy`)).to.deep.equal(numbered(2, 1))

@@ -138,9 +138,15 @@ describe('a tiered topic', () => {
     expect((await fetched('short', 49)).errorCode).to.equal(1)
     await one.admin.alterTopicConfig('short', { 'retention.bytes': '150000' })
     await until(async () => (await one.point()) && (await listOffset('short', -2)) === 100)
-    await one.admin.alterTopicConfig('short', { 'retention.ms': String(3_600_000 - 2_100_000) })
-    await until(async () => (await one.point()) && (await listOffset('short', -2)) === 200)
-    expect(await one.read('short')).to.deep.equal(numbered(200, 100))
+    // Their timestamps are older than this, but they have just been written.
+    await one.admin.alterTopicConfig('short', { 'retention.ms': '5m', 'retention.bytes': '-1' })
+    await one.write('short', 300, 1, 0, () => ({ timestampMs: Date.now() + 600_000 }))
+    await one.point()
+    await one.point()
+    expect(await listOffset('short', -2)).to.equal(100)
+    await one.admin.alterTopicConfig('short', { 'retention.ms': '1' })
+    await until(async () => (await one.point()) && (await listOffset('short', -2)) === 300)
+    expect(await one.read('short')).to.deep.equal(numbered(300, 1))
   })
 
   it('comes back after a deletion without a download', async () => {

@@ -26,12 +26,15 @@ function configOf({ topic }: Source, changes: Configs) {
   return topicConfigOf(Object.fromEntries(entries))
 }
 
-function keptBytes(source: Source, changes: Configs, timeMs: number): number {
+/** Chunks are judged at `timeMs`, and tails at `tailMs`. */
+function keptBytes(source: Source, changes: Configs, timeMs: number, tailMs = timeMs): number {
   const { totalRetentionMs, totalRetentionBytes } = configOf(source, changes)
-  const fromMs = totalRetentionMs < 0 ? -Infinity : timeMs - totalRetentionMs
-  const isKept = (row: Row): boolean => Math.max(expiryTimeOf(row), row.uploadedMs ?? -1) >= fromMs
+  const keptOf = (rows: readonly Row[], atMs: number): Row[] =>
+    rows.filter(
+      (row) => totalRetentionMs < 0 || Math.max(expiryTimeOf(row), row.uploadedMs ?? -1) >= atMs - totalRetentionMs,
+    )
   return source.topic.partitions.reduce((sum, { pages, chunks, tail }) => {
-    const sizeBytes = bytesOf([...pages, ...chunks, ...tail].filter(isKept))
+    const sizeBytes = bytesOf([...keptOf([...pages, ...chunks], timeMs), ...keptOf(tail, tailMs)])
     return sum + (totalRetentionBytes < 0 ? sizeBytes : Math.min(sizeBytes, totalRetentionBytes))
   }, 0)
 }
@@ -43,7 +46,7 @@ export function expiryOf(source: Source, request: RestoreRequest, nowMs: number)
   const pointMs = source.catalog.head.timeMs
   // Restored records are written again, so their retention starts over. A tiered topic keeps its old chunks.
   const hasAged = request.from === undefined && configOf(source, changes).isTiered
-  const share = 1 - keptBytes(source, changes, hasAged ? nowMs : pointMs) / keptBytes(source, {}, pointMs)
+  const share = 1 - keptBytes(source, changes, hasAged ? nowMs : pointMs, pointMs) / keptBytes(source, {}, pointMs)
   if (!(share > 0.01)) return undefined
   const { totalRetentionMs, totalRetentionBytes } = configOf(source, changes)
   const limits = [
