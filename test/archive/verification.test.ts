@@ -41,8 +41,9 @@ describe('damage in the archive', () => {
   it('is found and repaired without an operator, also in a compacted topic', async () => {
     await filled('orders', {})
     const compacted = { 'cleanup.policy': 'compact', 'segment.bytes': '65536', 'min.cleanable.dirty.ratio': '0.01' }
-    await filled('table', compacted, (number) => (number % 10 === 0 ? `table ${number}.` : 'shared'))
-    await until('a compaction', async () => (await one.read('table')).length < 200)
+    // If compaction removed more than half, the topic would be uploaded again anyway.
+    await filled('table', compacted, (number) => (number % 3 === 0 ? 'shared' : `table ${number}.`))
+    await until('a compaction', async () => (await one.read('table')).length < 250)
     for (const text of ['orders 1', 'table 110.']) damage(archive, text)
     await one.admin.alterBrokerConfig({ scrubIntervalMs: '1' })
     for (const name of ['orders', 'table'])
@@ -53,7 +54,7 @@ describe('damage in the archive', () => {
     for (const name of ['orders', 'table']) await one.restore({ topics: [name], as: `${name}-copy` })
     expect(await one.read('orders-copy')).to.deep.equal(numbered(0, 300))
     expect(await one.read('table-copy')).to.include.deep.members(
-      numbered(0, 300).filter(([offset]) => offset % 10 === 0),
+      numbered(0, 300).filter(([offset]) => offset % 3 !== 0),
     )
     expect((await type(one, 'backup status')).text).to.match(/^verified +(everything|under way)/m)
   })
