@@ -64,6 +64,25 @@ jobs:
         with:
           node-version: 20
           cache: npm
+      - uses: actions/setup-go@d35c59abb061a4a6fb18e82ac0862c26744d6ab5 # v5.5.0
+        with:
+          go-version: '1.27'
+          cache: false
+      - uses: actions/setup-python@a26af69be951a213d495a4c3e4e4022e16d87065 # v5.6.0
+        with:
+          python-version-file: .python-version
+      - uses: actions/setup-java@c5195efecf7bdfc987ee8bae7a71cb8b11521c00 # v4.7.1
+        with:
+          distribution: temurin
+          java-version: 25
+      - name: Install Maven and Rust
+        run: |
+          mvn --batch-mode --quiet dependency:copy -DoutputDirectory="$RUNNER_TEMP" \
+            -Dartifact=org.apache.maven:apache-maven:3.10.3:tar.gz:bin
+          tar -C "$RUNNER_TEMP" -xzf "$RUNNER_TEMP/apache-maven-3.10.3-bin.tar.gz"
+          echo "$RUNNER_TEMP/apache-maven-3.10.3/bin" >>"$GITHUB_PATH"
+          rustup toolchain install 1.100 --profile default
+          printf 'RUSTUP_HOME=%s\nRUSTUP_TOOLCHAIN=1.100\n' "$(rustup show home)" >>"$GITHUB_ENV"
       # As root, .ci/run installs the programs that it needs, and tests can create namespaces and mount file systems.
       - env:
           JOB: ${{ matrix.job }}
