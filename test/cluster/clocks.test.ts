@@ -89,7 +89,7 @@ describe('a broker whose clock disagrees with the majority', () => {
     await until('broker 1 reaches all', async () => (await status()).brokers.every(({ state }) => state === 'up'))
     const topics = {
       young: {},
-      old: { 'retention.ms': String(dayMs) },
+      old: { 'retention.ms': '1000' },
       large: { 'segment.bytes': '65536', 'retention.bytes': '65536' },
       stamped: { 'message.timestamp.type': 'LogAppendTime' },
     }

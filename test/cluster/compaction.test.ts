@@ -67,10 +67,14 @@ describe('compaction in a cluster', () => {
     expect(await consumeAll(client, { topic })).to.deep.equal(history.live)
   })
 
-  it('gives added partitions three copies', async () => {
-    await client.admin().addPartitions(topic, { partitions: 3 })
-    const [info] = await client.admin().listTopics({ names: [topic] })
+  it('gives added partitions three copies, but adds none to a compacted topic that has records', async () => {
+    const admin = client.admin()
+    const refusal = await admin.addPartitions(topic, { partitions: 3 }).catch((error) => error)
+    expect(refusal).to.include({ name: 'INVALID_PARTITIONS' })
+    await admin.createTopic({ name: 'empty', configs: { 'cleanup.policy': 'compact' } })
+    await admin.addPartitions('empty', { partitions: 3 })
+    const [info] = await admin.listTopics({ names: ['empty'] })
     expect(info!.partitions.map(({ replicas }) => replicas.length)).to.deep.equal([3, 3, 3])
-    expect(await producer.send({ topic, partition: 2, key: 'key', value: 'value' })).to.include({ offset: 0 })
+    expect(await producer.send({ topic: 'empty', partition: 2, key: 'key', value: 'value' })).to.include({ offset: 0 })
   })
 })
