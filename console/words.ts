@@ -2,6 +2,8 @@
  * Numbers, sizes, spans and times as the console writes them: the core's formatters, with narrow spaces.
  * Runs on: browsers. Touches: nothing.
  */
+import type { RecordCount } from '#core/archive/archive-api.js'
+import { totalText } from '#core/client/record-total.js'
 import { signal } from '@preact/signals'
 import { countText as exactText, scaledSize, spanText as twoUnitsText } from '#core/base/text/quantities.js'
 
@@ -110,6 +112,11 @@ export function dateText(timeMs: number): string {
 /** "1 record", "3 records". */
 export function countOf(count: number, noun: string): string {
   return `${countText(count)} ${noun}${count === 1 ? '' : 's'}`
+}
+
+/** Such as "500 records", or "up to 500 records". */
+export function recordsText(count: RecordCount): string {
+  return totalText(count, 'record', countText)
 }
 
 /** "One thing needs a look", "Two things need a look". */

@@ -54,13 +54,15 @@ function readOne(type) {
   return scalar ? `reader.${scalar[1]}()` : call('read', type, 'reader')
 }
 
-function writeField({ name, type }) {
+function writeField({ name, type, since }) {
   const base = element(type)
+  if (since !== undefined) return `  if (writer.protocolVersion >= ${since}) writer.bool(value.${name})\n`
   if (!isArray(type)) return `  ${writeOne(base, `value.${name}`)}\n`
   return `  writer.count(value.${name}.length)\n  for (const item of value.${name}) ${writeOne(base, 'item')}\n`
 }
 
-function readField({ name, type }) {
+function readField({ name, type, since }) {
+  if (since !== undefined) return `    ${name}: reader.protocolVersion >= ${since} && reader.bool(),\n`
   return isArray(type)
     ? `    ${name}: readArray(reader, () => ${readOne(element(type))}),\n`
     : `    ${name}: ${readOne(type)},\n`
@@ -88,6 +90,7 @@ function struct(name, fields, about) {
 const structComments = {
   BrokerConfigEntry: 'A configuration key of the broker, with its value.',
   BrokerInfo: 'A broker of the cluster.',
+  PartitionCount: 'The number of records in a partition, or in a range of its offsets.',
   PartitionDetail: 'The state of a partition.',
   PartitionInfo: 'A partition and its brokers.',
   TopicInfo: 'A topic and its partitions.',

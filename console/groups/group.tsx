@@ -2,6 +2,7 @@
  * The page for one consumer group: its lag and the cause, its assignments, and how to reset its position.
  * Runs on: browsers. Touches: the broker.
  */
+import { totalLagOf } from '#core/client/missing-partitions.js'
 import { memberTag } from '#core/client/member-tag.js'
 import type { PartitionLag } from '#core/wire/protocol/codecs.generated.js'
 import { aliasOf } from '#core/base/text/name-alias.js'
@@ -24,7 +25,7 @@ import {
 } from '../store/broker.js'
 import { timeHere } from '../store/live.js'
 import { usePipeline } from '../store/pipeline.js'
-import { countOf, exactText, none, spanText, timeText } from '../words.js'
+import { countOf, exactText, none, spanText, timeText, recordsText } from '../words.js'
 import { DeleteGroup } from './delete-group.js'
 import { LagOrRole, RoleLink, roleOf } from './group-role.js'
 import { LagCharts } from './lag-charts.js'
@@ -147,14 +148,14 @@ function Nobody({ name, state, isOwned }: { name: string; state: GroupState; isO
     return { letters, others: topics.filter((topic) => !letters.includes(topic)) }
   }, topics.join(' '))
   const { letters = [], others = [] } = asked.answer.value.value ?? {}
-  const unread = partitions.reduce((sum, one) => sum + (letters.includes(one.topic) ? one.lagRecords : 0), 0)
+  const { lagRecords: unread, isExact } = totalLagOf(partitions.filter(({ topic }) => letters.includes(topic)))
   const since = emptySinceMs > 0 ? ` since ${timeText(timeHere(emptySinceMs), 'm')}` : ''
   return (
     <Notice title={`Nobody reads for this group${since}`} text="Its position is kept. A new member goes on from there.">
       {unread > 0 && (
         <p>
-          Its lag includes {countOf(unread, 'record')} in {letters.join(', ')}. On its next run, your program processes
-          the dead letters that were sent back and skips the others.
+          Its lag includes {recordsText({ records: unread, isExact })} in {letters.join(', ')}. On its next run, your
+          program processes the dead letters that were sent back and skips the others.
         </p>
       )}
       {others.length > 0 && !isOwned && aliasOf(name) === name && (

@@ -2,6 +2,7 @@
  * Lists all consumer groups, each with a sentence on its lag, the trend, and when it will catch up.
  * Runs on: browsers. Touches: the broker.
  */
+import { upTo } from '#core/client/record-total.js'
 import { aliasOf, mayBeAlias, resolveAlias } from '#core/base/text/name-alias.js'
 import { address, hrefOf, keep } from '../frame/address.js'
 import { nowMs } from '../frame/clock.js'
@@ -25,6 +26,7 @@ function rowOf(
   role: GroupRole | undefined,
 ) {
   const records = unreachable > 0 ? undefined : track.last?.behindRecords
+  const bound = upTo(records ?? 0, track.last?.isExact)
   // Groups far down the list rely on the broker's own sample, which fails while a partition is down.
   const seenMs = track.last?.timeMs ?? nowMs.value
   const isOld = unreachable === 0 && nowMs.value - seenMs > oldMs
@@ -36,9 +38,9 @@ function rowOf(
       {stopped.length > 0 && <span class="lag bad">{countOf(stopped.length, 'partition')} stopped, </span>}
       <LagOrRole role={role} track={track} memberCount={memberCount} unreachable={unreachable} />
       {isOld && <span class="warn">, as of {timeText(seenMs)}</span>}
-      {records !== undefined && records > 0 && <small>{countOf(records, 'record')}</small>}
+      {records !== undefined && records > 0 && <small>{bound + countOf(records, 'record')}</small>}
     </span>,
-    records === undefined ? none : exactText(records),
+    records === undefined ? none : bound + exactText(records),
     memberCount === 0 ? 'none' : exactText(memberCount),
     <TopicLinks key="" topics={topics} />,
   ]

@@ -14,9 +14,9 @@ import { ask } from '../store/broker.js'
 import { extentOf, linePath } from '../store/charts.js'
 import type { Series } from '../store/figures.js'
 import { timeHere } from '../store/live.js'
-import { countText, exactText, none, spanText } from '../words.js'
+import { countText, none, spanText } from '../words.js'
 import { joinReadings, roundCount, roundSpan, seriesThrough } from './lag-series.js'
-import type { LagTrack } from './lag.js'
+import { behindText, type LagTrack } from './lag.js'
 
 const historyRefreshMs = 20_000
 const minuteMs = 60_000
@@ -126,7 +126,7 @@ export function LagCharts({ group, track, partitionCount, last }: LagChartsProps
       />
       <Chart
         name="Records behind"
-        value={last === undefined ? none : exactText(last.behindRecords)}
+        value={last === undefined ? none : behindText(last)}
         {...{ pastMs, past: pastOf('behindRecords'), round: roundCount, text: countText }}
       />
     </section>

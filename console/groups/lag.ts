@@ -3,7 +3,8 @@
  * Runs on: browsers. Touches: nothing.
  */
 import * as core from '#core/client/lag-track.js'
-import { countOf, roughSpanText, spanText } from '../words.js'
+import { upTo } from '#core/client/record-total.js'
+import { exactText, countOf, roughSpanText, spanText } from '../words.js'
 
 export { LagTrack, readingOf } from '#core/client/lag-track.js'
 
@@ -15,4 +16,8 @@ const words: core.LagWords = {
 
 export function lagSentence(track: core.LagTrack, memberCount: number): core.LagSentence {
   return core.lagSentence(track, memberCount > 0, words)
+}
+
+export function behindText({ behindRecords, isExact }: core.LagReading): string {
+  return upTo(behindRecords, isExact) + exactText(behindRecords)
 }

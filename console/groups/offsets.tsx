@@ -2,6 +2,7 @@
  * A group's offsets, one row per partition. Only the visible rows are drawn.
  * Runs on: browsers. Touches: the address.
  */
+import { upTo } from '#core/client/record-total.js'
 import type { PartitionLag } from '#core/wire/protocol/codecs.generated.js'
 import { address, hrefOf, keep } from '../frame/address.js'
 import { List, rowHeight } from '../parts/table.js'
@@ -48,7 +49,7 @@ function cellsOf(one: PartitionLag, member: string | undefined) {
     exactText(partition),
     committed,
     end,
-    endOffset < 0 ? <b class="bad">no answer</b> : exactText(lagRecords),
+    endOffset < 0 ? <b class="bad">no answer</b> : upTo(lagRecords, one.isExact) + exactText(lagRecords),
     lagMs < 0 ? none : lagMs === 0 ? '0' : spanText(lagMs),
     member ?? <span class="faint">none</span>,
   ]

@@ -5,7 +5,9 @@
 import { useSignal } from '@preact/signals'
 import type { PartitionLag } from '#core/wire/protocol/codecs.generated.js'
 import { aliasOf } from '#core/base/text/name-alias.js'
+import { upTo } from '#core/client/record-total.js'
 import type { Client } from '#src/client/browser.js'
+import { effectOfMoves } from '#src/client/losses.js'
 import { deadLetterTopicsOf } from '#src/client/processing/dead-letter-reader.js'
 import { client } from '../frame/session.js'
 import { Command, commandLine } from '../parts/button.js'
@@ -15,7 +17,7 @@ import { quoted } from '../parts/quoted.js'
 import { Table } from '../parts/table.js'
 import { useAnswer } from '../store/answer.js'
 import { groupLag, resetGroup } from '../store/broker.js'
-import { countOf, exactText } from '../words.js'
+import { capital, countOf, exactText, recordsText } from '../words.js'
 
 const places = [
   ['latest', 'the newest record'],
@@ -71,29 +73,35 @@ async function movesTo(
   })
 }
 
-function Preview({ moves }: { moves: readonly Move[] }) {
-  const again = moves.reduce((sum, { from, to }) => sum + Math.max(0, from - to), 0)
-  const skipped = moves.reduce((sum, { from, to }) => sum + Math.max(0, to - from), 0)
-  const topics = new Map<string, { from: number; to: number }>()
-  for (const { partition, from, to } of moves) {
-    const sums = topics.get(partition.topic) ?? { from: 0, to: 0 }
-    topics.set(partition.topic, { from: sums.from + from, to: sums.to + to })
+async function planOf(current: Client, group: string, only: string, place: Place, signal: AbortSignal) {
+  const moves = await movesTo(current, await partitionsToMove(current, group, only, signal), place, signal)
+  const places = moves.map(({ partition: { topic, partition }, from, to }) => ({ topic, partition, from, to }))
+  return { moves, ...(await effectOfMoves(current, places, signal)) }
+}
+
+function Preview({ plan: { moves, counts, again, skipped } }: { plan: Awaited<ReturnType<typeof planOf>> }) {
+  const topics = new Map<string, { from: number; to: number; change: number; isExact: boolean }>()
+  for (const [index, { partition, from, to }] of moves.entries()) {
+    const sums = topics.get(partition.topic) ?? { from: 0, to: 0, change: 0, isExact: true }
+    const { records, isExact } = counts[index]!
+    const change = sums.change + Math.sign(to - from) * Math.max(0, records)
+    topics.set(partition.topic, { from: sums.from + from, to: sums.to + to, change, isExact: sums.isExact && isExact })
   }
   return (
     <div class="preview" role="status">
       <p>
-        {again > 0 && <b>{countOf(again, 'record')} will be read again. </b>}
-        {skipped > 0 && <b class="warn">{countOf(skipped, 'record')} will be skipped. </b>}
-        {again + skipped === 0 && 'It is there already.'}
+        {again.records !== 0 && <b>{capital(recordsText(again))} will be read again. </b>}
+        {skipped.records !== 0 && <b class="warn">{capital(recordsText(skipped))} will be skipped. </b>}
+        {again.records === 0 && skipped.records === 0 && 'It is there already.'}
       </p>
       <Table
         label="Preview"
         columns={[['Topic'], ['From', 'num'], ['To', 'num'], ['Difference', 'num']]}
-        rows={Array.from(topics, ([topic, { from, to }]) => [
+        rows={Array.from(topics, ([topic, { from, to, change, isExact }]) => [
           topic,
           exactText(from),
           exactText(to),
-          `${to > from ? '+' : to < from ? '−' : ''}${exactText(Math.abs(to - from))}`,
+          `${upTo(Math.abs(change), isExact)}${change > 0 ? '+' : change < 0 ? '−' : ''}${exactText(Math.abs(change))}`,
         ])}
       />
     </div>
@@ -112,12 +120,9 @@ export function ResetGroup({ name, topics, memberCount }: ResetGroupProps) {
   const error = useSignal<unknown>(undefined)
   const chosen = place.value
   const only = topic.value
-  const asked = useAnswer(
-    async (current, signal) => movesTo(current, await partitionsToMove(current, name, only, signal), chosen, signal),
-    `${chosen} ${only}`,
-  )
+  const asked = useAnswer((current, signal) => planOf(current, name, only, chosen, signal), `${chosen} ${only}`)
   const where = only === '' ? `--to ${chosen}` : `--topic ${quoted(only)} --to ${chosen}`
-  const moves = asked.answer.value.value
+  const moves = asked.answer.value.value?.moves
   const reset = async () => {
     if (moves === undefined || memberCount > 0) return
     try {
@@ -175,7 +180,7 @@ export function ResetGroup({ name, topics, memberCount }: ResetGroupProps) {
         )}
       </div>
       <Answered of={asked} what="The positions" rows={3}>
-        {(value) => <Preview moves={value} />}
+        {(value) => <Preview plan={value} />}
       </Answered>
       <Command text={commandLine(`group reset-offsets ${quoted(aliasOf(name))} ${where} --dry-run`)} />
       {memberCount > 0 && (

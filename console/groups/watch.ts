@@ -66,10 +66,10 @@ async function fetchWorstGroups(client: Client, prefix: string, limit: number, s
     await new Promise((resolve) => setTimeout(resolve, tryMs))
     ;({ groups, isWhole } = await groupLags(client, { prefix, limit }, signal))
   }
-  for (const { group, lagMs, lagRecords, sampledMs } of groups) {
+  for (const { group, lagMs, lagRecords, isExact, sampledMs } of groups) {
     const track = trackOf(group)
     const timeMs = timeHere(sampledMs)
-    if ((track.last?.timeMs ?? 0) < timeMs) track.add({ timeMs, behindMs: lagMs, behindRecords: lagRecords })
+    if ((track.last?.timeMs ?? 0) < timeMs) track.add({ timeMs, behindMs: lagMs, behindRecords: lagRecords, isExact })
   }
   return groups.map(({ group }) => group)
 }

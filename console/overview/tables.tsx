@@ -9,6 +9,7 @@ import { aliasOf } from '#core/base/text/name-alias.js'
 import { BrokerState } from '../cluster/brokers.js'
 import { hrefOf } from '../frame/address.js'
 import { spanName } from '../frame/clock.js'
+import { behindText } from '../groups/lag.js'
 import { LagOrRole, roleOf } from '../groups/group-role.js'
 import { Spark } from '../parts/plot.js'
 import { type Column, Table } from '../parts/table.js'
@@ -56,7 +57,7 @@ export function Groups({ look, hasFailed, pipeline }: GroupsProps) {
                 unreachable={unreachable}
               />
             </span>,
-            track.last === undefined || unreachable > 0 ? none : exactText(track.last.behindRecords),
+            track.last === undefined || unreachable > 0 ? none : behindText(track.last),
             memberCount === 0 ? 'none' : exactText(memberCount),
           ])}
         />

@@ -3,25 +3,26 @@
  * Runs on: browsers. Touches: nothing.
  */
 import type { JSX } from 'preact'
+import { upTo } from '#core/client/record-total.js'
 import { troubleOf } from '#core/frontend/figures/queue-trouble.js'
 import type { JobCounts, QueueSummary } from '#core/wire/protocol/queue-documents.js'
 import { countText } from '../words.js'
 
 export const states = ['waiting', 'delayed', 'running', 'retrying', 'dying'] as const
 
+interface JobCountProps {
+  readonly of: JobCounts
+  readonly state: keyof JobCounts
+  readonly queue: Pick<QueueSummary, 'isEstimate' | 'isExact'>
+}
+
 /** While a queue hasn't read all of a topic with delays, only the sum of these two is right. */
-export function JobCount({
-  of,
-  state,
-  isEstimate,
-}: {
-  of: JobCounts
-  state: keyof JobCounts
-  isEstimate: boolean
-}): JSX.Element {
+export function JobCount({ of, state, queue }: JobCountProps): JSX.Element {
+  const isRough = queue.isEstimate && (state === 'waiting' || state === 'delayed')
+  const words = isRough ? 'about ' : state === 'waiting' ? upTo(of.waiting, queue.isExact) : ''
   return (
     <>
-      {isEstimate && (state === 'waiting' || state === 'delayed') && <i>about </i>}
+      {words !== '' && <i>{words}</i>}
       {countText(of[state])}
     </>
   )

@@ -47,7 +47,7 @@ function Counts({ queue }: Props): JSX.Element {
             <div key={state}>
               <dt>{capital(state)}</dt>
               <dd>
-                <JobCount of={queue} state={state} isEstimate={queue.isEstimate} />
+                <JobCount of={queue} state={state} queue={queue} />
               </dd>
             </div>
           ))}
@@ -111,7 +111,8 @@ function Jobs({ queue }: Props): JSX.Element | null {
   )
 }
 
-function Partitions({ queue: { partitions, isEstimate } }: Props): JSX.Element | null {
+function Partitions({ queue }: Props): JSX.Element | null {
+  const { partitions } = queue
   if (partitions.length === 0) return null
   const fullest = new Set([...partitions].sort((a, b) => unfinishedIn(b) - unfinishedIn(a)).slice(0, maxRows))
   return (
@@ -133,7 +134,7 @@ function Partitions({ queue: { partitions, isEstimate } }: Props): JSX.Element |
             `${one.topic}-${one.partition}`,
             one.startOffset < 0 || one.startOffset >= one.endOffset ? none : exactText(one.startOffset),
             one.endOffset < 0 ? none : exactText(one.endOffset),
-            ...states.map((state) => <JobCount key="" of={one} state={state} isEstimate={isEstimate} />),
+            ...states.map((state) => <JobCount key="" of={one} state={state} queue={queue} />),
           ])}
       />
       {partitions.length > maxRows && (

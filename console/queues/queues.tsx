@@ -2,6 +2,7 @@
  * Lists the queues, each with its jobs by state, its workers and its oldest job.
  * Runs on: browsers. Touches: the broker.
  */
+import { upTo } from '#core/client/record-total.js'
 import type { ComponentChildren, JSX } from 'preact'
 import { aliasOf, resolveAlias } from '#core/base/text/name-alias.js'
 import { visibleInLine } from '#core/base/text/safe-text.js'
@@ -40,12 +41,12 @@ function rowOf(queue: QueueSummary): ComponentChildren[] {
       <QueueState queue={queue} />
       {counts.length > 0 && (
         <small>
-          {isEstimate && 'about '}
+          {isEstimate ? 'about ' : upTo(queue.waiting, queue.isExact)}
           {counts.join(', ')}
         </small>
       )}
     </span>,
-    ...states.map((state) => <JobCount key="" of={queue} state={state} isEstimate={isEstimate} />),
+    ...states.map((state) => <JobCount key="" of={queue} state={state} queue={queue} />),
     workers === 0 ? 'none' : exactText(workers),
     oldest === null ? none : spanText(oldest.waitedMs),
   ]

@@ -6,11 +6,14 @@ import { useSignal } from '@preact/signals'
 import { brokerConfigRows } from '#core/base/config/broker-config.js'
 import type { ConfigRow } from '#core/base/config/config-row.js'
 import { clusterSource, runningSource } from '#core/base/config/setting-sources.js'
+import { lossOfBrokerConfig } from '#src/client/losses.js'
 import { sendChanges } from '#src/client/row-requests.js'
 import { useAnswer } from '../store/answer.js'
 import { client, may } from '../frame/session.js'
+import { ActionDialog } from '../parts/action-dialog.js'
 import { Button } from '../parts/button.js'
 import { Configuration } from '../parts/configuration.js'
+import { showDialog } from '../parts/dialog.js'
 import { Answered, Problem } from '../parts/notice.js'
 import { settingValues } from '../parts/setting-text.js'
 
@@ -36,23 +39,38 @@ export function BrokerConfiguration() {
   const changes = useSignal<ReadonlyMap<string, string>>(new Map())
   const error = useSignal<unknown>(undefined)
   const isForCluster = useSignal(false)
-  const attempt = async (change: () => Promise<unknown>): Promise<string | undefined> => {
+  /** Null in `values` stands for a setting that `change` removes. */
+  const attempt = async (values: () => Record<string, string | null>, change: () => Promise<unknown>) => {
+    const apply = () => change().then(asked.again)
     error.value = undefined
     try {
-      await change()
-      asked.again()
+      const loss = await lossOfBrokerConfig(client.value!, values())
+      if (loss !== undefined) {
+        showDialog(
+          <ActionDialog title="Delete backups" action="Save and delete" confirm="backups" run={apply}>
+            <p role="status">This deletes {loss}.</p>
+          </ActionDialog>,
+        )
+        return undefined
+      }
+      await apply()
       return 'Saved'
     } catch (thrown) {
       error.value = thrown
       return undefined
     }
   }
+  const typed = () => settingValues(changes.value, rows)
   const save = () =>
-    attempt(async () => {
-      const values = settingValues(changes.value, rows)
-      await (isForCluster.value ? setForCluster(values) : client.value!.admin().alterBrokerConfig(values))
+    attempt(typed, async () => {
+      await (isForCluster.value ? setForCluster(typed()) : client.value!.admin().alterBrokerConfig(typed()))
       changes.value = new Map()
     })
+  const remove = (key: string, source: string) =>
+    attempt(
+      () => ({ [key]: null }),
+      () => unset(key, source),
+    )
   return (
     <Answered of={asked} what="The configuration">
       {(entries) => (
@@ -69,7 +87,7 @@ export function BrokerConfiguration() {
                 source,
                 below: (source === clusterSource || source === runningSource) && (
                   <p class="unset">
-                    <Button onClick={() => attempt(() => unset(key, source))}>
+                    <Button onClick={() => remove(key, source)}>
                       {source === clusterSource ? 'Unset for the cluster' : 'Unset on this broker'}
                     </Button>
                   </p>

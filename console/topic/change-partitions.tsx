@@ -8,7 +8,9 @@ import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { TopicDescription } from '#src/client/exports.js'
 import { client } from '../frame/session.js'
 import { ActionDialog } from '../parts/action-dialog.js'
-import { countOf, exactText } from '../words.js'
+import { Problem } from '../parts/notice.js'
+import { useAnswer } from '../store/answer.js'
+import { countOf, exactText, recordsText } from '../words.js'
 
 interface Props {
   readonly topic: TopicDescription
@@ -47,7 +49,10 @@ export function AddPartitions({ topic: { name, partitions }, done }: Props): JSX
 }
 
 /** Deletes up to the offsets that it shows, so records that arrive while it is open stay. */
-export function DeleteRecords({ topic: { name, partitions }, done }: Props): JSX.Element {
+export function DeleteRecords({ topic, done }: Props): JSX.Element {
+  const { name } = topic
+  const described = useAnswer((current, signal) => current.admin().describeTopic(name, { signal }), name)
+  const { partitions } = described.answer.value.value ?? topic
   const chosen = useSignal('')
   const typed = useSignal('')
   const one = chosen.value === '' ? undefined : partitions[Number(chosen.value)]
@@ -60,7 +65,13 @@ export function DeleteRecords({ topic: { name, partitions }, done }: Props): JSX
       end: offset ?? highWatermark,
     }))
     .filter(({ logStartOffset, end }) => end > logStartOffset)
-  const count = cuts.reduce((sum, { logStartOffset, end }) => sum + end - logStartOffset, 0)
+  const ranges = isWrong ? [] : cuts.map(({ partition, end }) => ({ partition, endOffset: end }))
+  const key = JSON.stringify(ranges)
+  const counted = useAnswer(
+    async (current, signal) => ({ key, count: await current.admin().countRecords(name, { ranges, signal }) }),
+    key,
+  ).answer.value
+  const count = counted.value?.key === key ? counted.value.count : undefined
   const remove = async (): Promise<void> => {
     for (const [index, { partition, end }] of cuts.entries()) {
       await client
@@ -79,7 +90,7 @@ export function DeleteRecords({ topic: { name, partitions }, done }: Props): JSX
       title={`Delete records of ${name}`}
       action="Delete for good"
       confirm={name}
-      isDisabled={isWrong || count === 0}
+      isDisabled={count === undefined || count.records === 0}
       run={remove}
     >
       <div class="fields">
@@ -106,8 +117,9 @@ export function DeleteRecords({ topic: { name, partitions }, done }: Props): JSX
       <p class={isWrong ? 'bad' : ''} role="status">
         {isWrong
           ? `The offset must be a whole number up to ${exactText(one!.highWatermark)}.`
-          : `This deletes up to ${countOf(count, 'record')}, even if a group hasn’t read them. Newer ones stay.`}
+          : count && `This deletes ${recordsText(count)}, even if a group hasn’t read them. Newer ones stay.`}
       </p>
+      <Problem error={counted.error} />
     </ActionDialog>
   )
 }

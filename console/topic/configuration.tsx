@@ -5,7 +5,9 @@
 import { useSignal } from '@preact/signals'
 import { type ConfigRow } from '#core/base/config/config-row.js'
 import { topicConfigRows } from '#core/base/config/topic-config.js'
+import { lossOfConfig } from '#src/client/losses.js'
 import { client, may } from '../frame/session.js'
+import { ActionDialog } from '../parts/action-dialog.js'
 import { Button, Command, commandLine } from '../parts/button.js'
 import { Configuration } from '../parts/configuration.js'
 import { showDialog } from '../parts/dialog.js'
@@ -13,6 +15,7 @@ import { Answered, Problem, Notice } from '../parts/notice.js'
 import { quoted } from '../parts/quoted.js'
 import { settingProblem, settingValue } from '../parts/setting-text.js'
 import { useAnswer } from '../store/answer.js'
+import { recordsText } from '../words.js'
 import { DeleteTopic } from './delete-topic.js'
 import { TopicError } from './topic-error.js'
 
@@ -27,12 +30,27 @@ export function TopicConfiguration({ topic }: { topic: string }) {
   const error = useSignal<unknown>(undefined)
   const entries = Array.from(changes.value, ([name, text]): [string, string] => [name, settingValue(text, rows[name]!)])
   const wrong = Array.from(changes.value).find(([name, text]) => settingProblem(text, rows[name]!) !== undefined)
+  const apply = async (): Promise<void> => {
+    await client.value!.admin().alterTopicConfig(topic, Object.fromEntries(entries))
+    changes.value = new Map()
+    asked.again()
+  }
   const save = async (): Promise<string | undefined> => {
     error.value = undefined
     try {
-      await client.value!.admin().alterTopicConfig(topic, Object.fromEntries(entries))
-      changes.value = new Map()
-      asked.again()
+      const loss = await lossOfConfig(client.value!, topic, Object.fromEntries(entries))
+      if (loss !== undefined) {
+        showDialog(
+          <ActionDialog title={`Change ${topic}`} action="Save and delete" confirm={topic} run={apply}>
+            <p role="status">
+              With <span class="code">{loss.causes}</span>, the broker deletes {recordsText(loss)} of this topic, even
+              if a group hasn’t read them. Only a backup can bring them back.
+            </p>
+          </ActionDialog>,
+        )
+        return undefined
+      }
+      await apply()
       return 'Saved'
     } catch (thrown) {
       error.value = thrown
@@ -47,7 +65,7 @@ export function TopicConfiguration({ topic }: { topic: string }) {
   const command = ['topic alter', topic, ...options].join(' ')
   return (
     <Answered of={asked} what="The configuration">
-      {({ configs, partitions }) => (
+      {({ configs }) => (
         <>
           {Object.keys(configs).length === 0 ? (
             <Notice
@@ -87,10 +105,7 @@ export function TopicConfiguration({ topic }: { topic: string }) {
                 </>
               )}
               {mayDelete && (
-                <Button
-                  look="bad right"
-                  onClick={() => showDialog(<DeleteTopic name={topic} partitions={partitions} />)}
-                >
+                <Button look="bad right" onClick={() => showDialog(<DeleteTopic name={topic} />)}>
                   Delete topic
                 </Button>
               )}

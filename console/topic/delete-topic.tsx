@@ -3,18 +3,30 @@
  * Runs on: browsers. Touches: the broker.
  */
 import { visibleInLine } from '#core/base/text/safe-text.js'
-import type { PartitionDetail } from '#core/wire/protocol/codecs.generated.js'
+import type { Client } from '#src/client/browser.js'
 import { go } from '../frame/address.js'
 import { client } from '../frame/session.js'
 import { ActionDialog } from '../parts/action-dialog.js'
+import { Answered } from '../parts/notice.js'
+import { useAnswer } from '../store/answer.js'
 import { usePipeline } from '../store/pipeline.js'
-import { countOf, sizeText } from '../words.js'
+import { recordsText, sizeText } from '../words.js'
 
 const maxUsers = 8
+/** Records may arrive while the dialog is open. */
+const refreshMs = 1000
 
-export function DeleteTopic({ name, partitions }: { name: string; partitions: readonly PartitionDetail[] }) {
-  const count = partitions.reduce((sum, one) => sum + one.highWatermark - one.logStartOffset, 0)
-  const sizeBytes = partitions.reduce((sum, one) => sum + one.sizeBytes, 0)
+async function contentsOf(current: Client, name: string, signal: AbortSignal) {
+  const admin = current.admin()
+  const [count, { partitions }] = await Promise.all([
+    admin.countRecords(name, { signal }),
+    admin.describeTopic(name, { signal, partial: true }),
+  ])
+  return { count, sizeBytes: partitions.reduce((sum, one) => sum + Math.max(0, one.sizeBytes), 0) }
+}
+
+export function DeleteTopic({ name }: { name: string }) {
+  const asked = useAnswer((current, signal) => contentsOf(current, name, signal), name, refreshMs)
   const neighbours = usePipeline('neighbours', `topic:${name}`).answer.value.value?.nodes ?? []
   const users = neighbours.filter(({ kind }) => kind !== 'topic').map((one) => `${one.kind} ${visibleInLine(one.name)}`)
   const remove = async (): Promise<void> => {
@@ -22,11 +34,21 @@ export function DeleteTopic({ name, partitions }: { name: string; partitions: re
     go('/topics')
   }
   return (
-    <ActionDialog title={`Delete ${name}`} action="Delete for good" confirm={name} run={remove}>
-      <p>
-        This deletes {countOf(count, 'record')} ({sizeText(sizeBytes)}). Only a backup can bring them back. Programs
-        that read or write the topic get errors from then on.
-      </p>
+    <ActionDialog
+      title={`Delete ${name}`}
+      action="Delete for good"
+      confirm={name}
+      isDisabled={asked.answer.value.value === undefined}
+      run={remove}
+    >
+      <Answered of={asked} what="The topic's records" rows={2}>
+        {({ count, sizeBytes }) => (
+          <p role="status">
+            This deletes {recordsText(count)} ({sizeText(sizeBytes)}). Only a backup can bring them back. Programs that
+            read or write the topic get errors from then on.
+          </p>
+        )}
+      </Answered>
       {users.length > 0 && (
         <p class="warn">
           It is used by {users.slice(0, maxUsers).join(', ')}

@@ -2,6 +2,7 @@
  * The page for one topic, or several in one list: its name, its figures, and a tab for each view.
  * Runs on: browsers. Touches: the broker.
  */
+import { upTo } from '#core/client/record-total.js'
 import type { ComponentType } from 'preact'
 import type { TopicCopies, TopicSummary } from '#core/wire/protocol/codecs.generated.js'
 import { address, hrefOf } from '../frame/address.js'
@@ -60,6 +61,7 @@ function Facts({ summaries, copies }: { summaries: readonly TopicSummary[]; copi
     summaries.reduce((total, one) => total + Math.max(0, of(one)), 0)
   const more = worst !== undefined && worst.leaderless > 0 ? '+' : ''
   const recordCount = sum((one) => one.records)
+  const isExact = more !== '' || summaries.every((one) => one.isExact)
   const [{ retentionMs }] = summaries as [TopicSummary]
   const isSameTime = summaries.every((one) => one.retentionMs === retentionMs)
   return (
@@ -70,7 +72,9 @@ function Facts({ summaries, copies }: { summaries: readonly TopicSummary[]; copi
       <span class="low">
         <b class="read">{rateText(sum((one) => one.readPerS))}</b> read
       </span>
-      <Fact value={countText(recordCount) + more}>{recordCount === 1 ? 'record' : 'records'}</Fact>
+      <Fact value={upTo(recordCount, isExact) + countText(recordCount) + more}>
+        {recordCount === 1 ? 'record' : 'records'}
+      </Fact>
       <b class="low">{sizeText(sum((one) => one.sizeBytes)) + more}</b>
       {isSameTime && <b class="low">{retentionMs < 0 ? 'kept until deleted' : `kept ${spanText(retentionMs)}`}</b>}
       {worst !== undefined && <Copies of={worst} />}

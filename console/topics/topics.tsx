@@ -2,6 +2,7 @@
  * All topics: sorted, searched and sent in pages by the broker, so that 100,000 open as fast as ten.
  * Runs on: browsers. Touches: the broker.
  */
+import { upTo } from '#core/client/record-total.js'
 import type { ComponentChildren } from 'preact'
 import type { ListTopicsResponse, TopicCopies, TopicSummary } from '#core/wire/protocol/codecs.generated.js'
 import type { Client } from '#src/client/exports.js'
@@ -89,7 +90,7 @@ function cellsOf(topic: TopicRow, groups: Answer<GroupCounts>): ComponentChildre
     isQuiet ? <span class="faint">{isPartial ? none : 'quiet'}</span> : <Spark points={writtenPoints} />,
     rateText(readPerS),
     known(sizeText(sizeBytes)),
-    known(countText(records)),
+    known(upTo(records, topic.isExact) + countText(records)),
     exactText(partitions),
     retentionMs < 0 ? 'never' : expiresMs < 0 ? none : spanText(Math.max(0, timeHere(expiresMs) - nowMs.value)),
     groupsCell(groups, name),

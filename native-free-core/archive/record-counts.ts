@@ -8,6 +8,8 @@ import { bytesFrom, type CatalogTopic, type PartitionEntry } from './catalog.js'
 
 /** A leap that no reader is likely to have crossed between the last point and the loss. */
 export const longLeap = 1_000_000_000
+/** After its last point, a closed topic can still get the markers of transactions that were open. */
+export const markerLeap = 10_000
 
 export function countOfEntry({ start, pages, chunks, tail }: PartitionEntry): RecordCount {
   let [offset, records, isExact] = [start, 0, true]

@@ -284,9 +284,9 @@ export class ClientSession {
     }
     this.pending.take(header.correlationId)
     this.produceBytesInFlight -= request.produceBytes
+    const version = (body.protocolVersion = this.hello?.protocolVersion ?? 0)
     if ((header.flags & MessageFlag.error) === 0) return request.handler.succeeded(body)
     const { code, message } = readErrorBody(body)
-    const version = this.hello?.protocolVersion ?? 0
     const detail = request.api !== Api.Hello && version >= reasonProtocolVersion && readErrorDetail(body)
     let error = StreamBusError.fromCode(code, message)
     if (request.api === Api.Produce && body.remainingBytes > 0) {

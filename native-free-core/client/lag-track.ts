@@ -10,6 +10,8 @@ export interface LagReading {
   /** The age of the oldest record that the group has not committed. */
   readonly behindMs: number
   readonly behindRecords: number
+  /** False if `behindRecords` is an upper bound. The broker's history doesn't say. */
+  readonly isExact?: boolean | undefined
   /** Kept for the newest readings only. */
   readonly partitions?: readonly PartitionLag[] | undefined
 }
@@ -64,7 +66,7 @@ export function readingOf(partitions: readonly PartitionLag[], timeMs: number): 
     behindMs = Math.max(behindMs, lagMs)
     behindRecords += lagRecords
   }
-  return { timeMs, behindMs, behindRecords, partitions }
+  return { timeMs, behindMs, behindRecords, isExact: partitions.every(({ isExact }) => isExact), partitions }
 }
 
 /** The readings of one group. */

@@ -22,7 +22,7 @@ export function totalLagOf(partitions: readonly PartitionLag[]) {
     lagMs = Math.max(lagMs, one.lagMs)
   }
   if (missingPartitions.length > 0) lagRecords = lagMs = -1
-  return { lagRecords, lagMs, missingPartitions }
+  return { lagRecords, lagMs, isExact: partitions.every(({ isExact }) => isExact), missingPartitions }
 }
 
 /** Returns a sentence such as `orders partitions 1, 4 can't be reached`. */

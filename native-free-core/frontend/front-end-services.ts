@@ -32,6 +32,7 @@ import type { Filters } from './reads/filters.js'
 import type { FrontEndMetrics } from './figures/front-end-metrics.js'
 import { GroupLags } from './groups/group-lags.js'
 import { GroupProxy } from './groups/group-proxy.js'
+import { RecordTimes } from './groups/record-times.js'
 import { batchTooLarge } from './requests/batch-size.js'
 import { nameOf, unknownTopic } from './requests/operation-texts.js'
 import { type Codecs, PackedBatches } from './compression/packed-batches.js'
@@ -236,6 +237,7 @@ export class BaseServices<Context extends BaseOperationContext = BaseOperationCo
 /** The services on main, which add what only StreamBus's own protocols offer. */
 export class FrontEndServices extends BaseServices<OperationContext> {
   readonly lags: GroupLags = new GroupLags(this)
+  readonly recordTimes: RecordTimes = new RecordTimes(this)
   readonly lagSampler: LagSampler = new LagSampler(this)
   readonly queueSampler: QueueSampler = new QueueSampler(this)
   readonly connections: ConnectionFinder = new ConnectionFinder(this)

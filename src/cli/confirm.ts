@@ -1,18 +1,22 @@
 /**
- * Asks before something is destroyed, if there is a terminal.
+ * Asks before something is destroyed. Without a terminal, the command needs --yes.
  * Runs on: main. Touches: stdin, stderr.
  */
 import { createInterface } from 'node:readline/promises'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { visibleInLine } from '#core/base/text/safe-text.js'
 
-/** Scripts are not asked. */
 export function canAsk(): boolean {
   return process.stdin.isTTY && process.stderr.isTTY
 }
 
-/** Throws USAGE unless the answer is yes. */
-export async function confirm(question: string): Promise<void> {
+/** Throws USAGE unless the answer is yes. `action` reads like "delete topic orders", and `note` is a sentence. */
+export async function confirm(action: string, note = ''): Promise<void> {
+  if (!canAsk()) {
+    const remedy = `To ${visibleInLine(action)}, add --yes. ${visibleInLine(note)}`.trim()
+    throw new StreamBusError('USAGE', 'nothing was done', { remedy })
+  }
+  const question = `${action}? ${note}`.trim()
   const prompt = createInterface({ input: process.stdin, output: process.stderr })
   const abort = new AbortController()
   // Ctrl-C and Ctrl-D count as no.

@@ -32,12 +32,15 @@ import { partialProtocolVersion } from '#core/wire/protocol/protocol-version.js'
 import { missingOfTopic } from '#core/client/missing-partitions.js'
 import type { OptionNames } from './check-options.js'
 import type { Call, CallOptions, Connection } from './connection.js'
+import { countCall } from './count-records.js'
 import type {
+  CountOptions,
   DescribeOptions,
   BrokerConfigChanges,
   NewTopic,
   OffsetAnswer,
   OffsetSpec,
+  TopicCount,
   TopicDescription,
 } from './admin-types.js'
 import { timestampOf } from './start-point.js'
@@ -51,6 +54,7 @@ const newTopicNames: OptionNames<NewTopic> = {
   configs: 1,
   ifNotExists: 1,
 }
+const rangeNames = { partition: 1, fromOffset: 1, endOffset: 1 }
 const listOffsetsNames = { signal: 1, partitions: 1 }
 
 export class AdminRequests {
@@ -132,6 +136,13 @@ export class AdminRequests {
     )
     const configs = Object.fromEntries(answer.configs.map((entry) => [entry.name, entry.value]))
     return { ...answer, configs, missingPartitions: missingOfTopic(answer.partitions) }
+  }
+
+  countRecords(name: string, options: CountOptions): Promise<TopicCount> {
+    const { ranges, signal } = options
+    this.connection.checkOptions('countRecords()', options, { signal: 1, ranges: 1 })
+    for (const range of ranges ?? []) this.connection.checkOptions('countRecords()', range, rangeNames)
+    return this.forTopic(name, countCall(this.connection, name, ranges), { signal })
   }
 
   async deleteTopic(name: string, options: CallOptions): Promise<void> {

@@ -3,7 +3,7 @@
  * Runs on: main thread of clients, browsers. Touches: nothing (types only).
  */
 import type { CallOptions } from './connection.js'
-import type { PartitionDetail } from '#core/wire/protocol/codecs.generated.js'
+import type { PartitionCount, PartitionDetail } from '#core/wire/protocol/codecs.generated.js'
 import type { TimeAgo } from './start-point.js'
 import type { TopicConfigs } from './topic-configs.js'
 
@@ -35,6 +35,31 @@ export interface TopicDescription {
   readonly partitions: readonly PartitionDetail[]
   /** The partitions that can't be reached, whose offsets and sizes are -1. Always empty without `partial`. */
   readonly missingPartitions: readonly number[]
+}
+
+/** Some offsets of a partition, for `countRecords`. */
+export interface CountedRange {
+  readonly partition: number
+  /** Default: the partition's start. */
+  readonly fromOffset?: number | undefined
+  /** The offset after the last one. Default: the partition's end. */
+  readonly endOffset?: number | undefined
+}
+
+/** The options of `countRecords`. */
+export interface CountOptions extends CallOptions {
+  /** What to count. Default: each partition as a whole. */
+  readonly ranges?: readonly CountedRange[] | undefined
+}
+
+/** The result of `countRecords`. */
+export interface TopicCount {
+  /** -1 if a partition can't be reached. */
+  readonly records: number
+  /** Otherwise `records` is an upper bound. */
+  readonly isExact: boolean
+  /** One count for each partition, or for each of the ranges. */
+  readonly partitions: readonly PartitionCount[]
 }
 
 /**

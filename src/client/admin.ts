@@ -11,11 +11,13 @@ import type {
 } from '#core/wire/protocol/codecs.generated.js'
 import type { AdminRequests } from './admin-requests.js'
 import type {
+  CountOptions,
   DescribeOptions,
   BrokerConfigChanges,
   NewTopic,
   OffsetAnswer,
   OffsetSpec,
+  TopicCount,
   TopicDescription,
 } from './admin-types.js'
 import type { CallOptions, Connection } from './connection.js'
@@ -90,6 +92,16 @@ export class Admin {
   /** Returns the configuration of a topic, and the offsets and size of each partition. */
   async describeTopic(name: string, options: DescribeOptions = {}): Promise<TopicDescription> {
     return await (await this.requests()).describeTopic(name, options)
+  }
+
+  /**
+   * Counts the records of a topic. Unlike a difference of offsets, the count leaves out transaction markers, aborted
+   * records, and the gaps that compaction, a restore or a migration has left.
+   * @example
+   * const { records, isExact } = await admin.countRecords('orders')
+   */
+  async countRecords(name: string, options: CountOptions = {}): Promise<TopicCount> {
+    return await (await this.requests()).countRecords(name, options)
   }
 
   /** Deletes a topic and all its records. */

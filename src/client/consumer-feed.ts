@@ -38,6 +38,7 @@ import type { OnUnreadable } from './batch-reader.js'
 import { withCallerStack } from './caller-stack.js'
 import type { Connection, ConnectionUser } from './connection.js'
 import { type BatchTools, ConsumedBatch } from './consumed-batch.js'
+import { loadPart } from './load-part.js'
 import type { CallTimes } from './processing/call-times.js'
 import { type OffsetLookUp, type StartPoint, startOffsets } from './start-point.js'
 import { listOffsetsCall, type Topics, type TopicWatcher, unknownPartition } from './topics.js'
@@ -784,14 +785,16 @@ export class ConsumerFeed {
     }
   }
 
-  /** Asks the broker for the partition's high watermark, and returns it minus the position. */
+  /** Asks the broker how many records lie between the position and the partition's end. */
   async lag(part: FeedPart, signal: AbortSignal | undefined): Promise<number> {
     const ask = (timestampMs: number) =>
       this.connection.request(listOffsetsCall({ partitionId: part.partitionId, timestampMs }), { signal })
-    const { offset: highWatermark } = await ask(latestOffset)
-    if (part.position >= 0) return Math.max(0, highWatermark - part.position)
-    if (part.subscription.nextOffset === latestOffset) return 0
-    return Math.max(0, highWatermark - (await ask(earliestOffset)).offset)
+    const { offset: endOffset } = await ask(latestOffset)
+    if (part.position < 0 && part.subscription.nextOffset === latestOffset) return 0
+    const fromOffset = part.position >= 0 ? part.position : (await ask(earliestOffset)).offset
+    if (fromOffset >= endOffset) return 0
+    const { recordsIn } = await loadPart(import('./count-records.js'))
+    return recordsIn(this.connection, part.topic, { partition: part.partition, fromOffset, endOffset }, signal)
   }
 
   // Ending.

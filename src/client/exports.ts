@@ -11,6 +11,7 @@ export type {
   BrokerConfigEntry,
   BrokerInfo,
   GroupInfo,
+  PartitionCount,
   PartitionDetail,
   PartitionInfo,
   PartitionLag,
@@ -24,6 +25,9 @@ export type {
   NewTopic,
   OffsetAnswer,
   OffsetSpec,
+  CountedRange,
+  CountOptions,
+  TopicCount,
   TopicDescription,
 } from './admin-types.js'
 export { Client, type CloseOptions, type ConnectOptions } from './client.js'

@@ -49,6 +49,8 @@ export interface GroupDescription {
   readonly partitions: readonly GroupPartitionDescription[]
   /** How many records the group has not finished. -1 while partitions are missing. */
   readonly lagRecords: number
+  /** Otherwise `lagRecords` is an upper bound. */
+  readonly isExact: boolean
   /** The age of the oldest unfinished record. -1 while partitions are missing. */
   readonly lagMs: number
   /** The partitions that can't be reached, whose lag is -1. Always empty without `partial`. */
@@ -60,6 +62,8 @@ export interface GroupLag {
   readonly timeMs: number
   /** How many records the group has not finished. -1 while partitions are missing. */
   readonly lagRecords: number
+  /** Otherwise `lagRecords` is an upper bound. */
+  readonly isExact: boolean
   /** The age of the oldest unfinished record. -1 while partitions are missing. */
   readonly lagMs: number
   /** The partitions that can't be reached, whose lag is -1. Always empty without `partial`. */

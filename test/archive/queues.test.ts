@@ -109,7 +109,7 @@ describe('queues in the archive', () => {
     expect(await work(restarted, 1)).to.deep.equal(['dead 1'])
   })
 
-  it('count a leap as waiting only until they have read the backlog before it', async () => {
+  it('count no leap as waiting', async () => {
     const lost = await stage.start('lost')
     const numbers = Array.from({ length: 2 * queueLimits.idleOpenJobs }, (_, number) => number)
     await Promise.all(numbers.map((number) => lost.client.queue('mails').add(number)))
@@ -117,7 +117,8 @@ describe('queues in the archive', () => {
     await lost.close()
     const heir = await stage.start('heir', { archiveUrl: archiveOf('lost') })
     await takeOver(heir)
-    expect(await countsOf(heir)).to.deep.equal({ ...nothing, waiting: 1e9 + numbers.length })
+    expect(await countsOf(heir)).to.deep.equal({ ...nothing, waiting: numbers.length })
+    expect(await heir.admin.listQueues()).to.have.nested.property('0.waiting', numbers.length)
     expect(await work(heir, numbers.length)).to.have.members(numbers.map((number) => `${number} 1`))
     await until('the queue crosses the leap', async () => (await countsOf(heir)).waiting === 0)
     expect(await countsOf(heir)).to.deep.equal({ ...nothing, done: numbers.length })

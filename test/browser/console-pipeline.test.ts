@@ -221,6 +221,7 @@ describe('the pipeline in the console', () => {
     await room.page.fill('#before', '11')
     await room.see('a whole number up to 10')
     await room.page.fill('#before', '4')
+    await room.see(/^This deletes 4 records,/)
     await room.page.fill('#sure', 'orders')
     await submit()
     await button('Add partitions').click()

@@ -30,7 +30,7 @@ describe('ACLs in a cluster', () => {
     cluster = await startLocalCluster({ config: { tokenEntries } })
     token = (await run('user create shop', admin.token)).trim()
     const lines = ['acl add shop --team shop.', 'topic create vault', 'produce vault']
-    for (const line of [...lines, 'group reset-offsets vault --create --topic vault --to earliest'])
+    for (const line of [...lines, 'group reset-offsets vault --create --topic vault --to earliest --yes'])
       await run(line, admin.token)
     client = await connect({ server: cluster.servers[0]!, token, discover: false })
   })
@@ -60,12 +60,12 @@ describe('ACLs in a cluster', () => {
       'group describe shop.workers',
       'dead-letters list shop.dead',
       'dead-letters redrive shop.dead',
-      'group reset-offsets shop.workers --to earliest',
-      'group delete-offsets shop.workers --topic shop.jobs',
-      'group delete shop.workers',
-      'topic delete-records shop.jobs --before latest',
-      'topic delete shop.jobs',
-      'topic delete shop.dead',
+      'group reset-offsets shop.workers --to earliest --yes',
+      'group delete-offsets shop.workers --topic shop.jobs --yes',
+      'group delete shop.workers --yes',
+      'topic delete-records shop.jobs --before latest --yes',
+      'topic delete shop.jobs --yes',
+      'topic delete shop.dead --yes',
     ]
     for (const line of lines)
       expect(await run(line), line)

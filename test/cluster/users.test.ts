@@ -97,7 +97,7 @@ describe('users in a cluster', () => {
     await cluster.stop(2)
     await until(async () => (await (await admin().send('PATCH /v1/users/first', {})).json()).unconfirmed?.length === 1)
     const env = { STREAMBUS_SERVER: cluster.url(0), STREAMBUS_TOKEN: root.token }
-    const { stdout, stderr } = await runCli(['user', 'delete', 'first'], { env })
+    const { stdout, stderr } = await runCli(['user', 'delete', 'first', '--yes'], { env })
     expect(stdout).to.equal('deleted user first\n')
     expect(stderr).to.contain("broker 2 hasn't confirmed the change")
   })

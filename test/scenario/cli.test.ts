@@ -261,7 +261,7 @@ describe('command line with a broker', function () {
         await producer.send({ topic, partition: index % 2, value: `v${index}`, timestampMs })
       }
       await producer.close()
-      const remove = (...options: string[]) => succeed(['topic', 'delete-records', topic, ...options])
+      const remove = (...options: string[]) => succeed(['topic', 'delete-records', topic, '--yes', ...options])
       expect(await remove('--before', '1', '-p', '1')).to.equal(`${topic} partition 1 now begins at offset 1\n`)
       await remove('--before', '-270s')
       expect((await read(topic)).trim().split('\n').sort()).to.deep.equal(['v6', 'v7', 'v8', 'v9'])

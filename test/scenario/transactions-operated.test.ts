@@ -105,7 +105,9 @@ describe('transactions on a broker with tokens', () => {
       )
       expect(await cli('transaction', 'list')).to.match(/^0: ID .*\nshop-slow +\d+ +open .* 30 s.* shop-0 at 2\n/)
       expect(await cli('transaction', 'abort', 'shop-fast')).to.include('"shop-fast" has no open transaction')
-      expect(await cli('transaction', 'abort', 'shop-slow')).to.match(/^0: aborted the transaction of "shop-slow"/)
+      expect(await cli('transaction', 'abort', 'shop-slow', '--yes')).to.match(
+        /^0: aborted the transaction of "shop-slow"/,
+      )
     })
     expect(await outcome.catch(String)).to.include('because admin asked for that')
     expect(await valuesOf('shop')).to.deep.equal(['shop'])

@@ -73,13 +73,13 @@ describe('users and ACLs', () => {
     expect((await admin.ok(`GET /v1/acls/explain?${question}`)).answers[0]).to.include({ isAllowed: true })
     expect(await cli('acl add shop --deny --consumer --topic shop.*')).to.match(/^2 .*is no wildcard/)
     await cli('acl add shop --deny --consumer --topic secret')
-    expect(await cli('user delete shop')).to.contain('the ACLs of shop remain')
+    expect(await cli('user delete shop --yes')).to.contain('the ACLs of shop remain')
     const heir = new HttpClient(shop.port, (await addUser(admin, 'shop')).token)
     expect(await heir.problem('POST /v1/topics/shop.pay/records', 'x')).to.contain('403')
     expect(await cli('acl list shop'))
       .to.contain('deny')
       .and.not.contain('allow')
-    await cli('user delete shop')
+    await cli('user delete shop --yes')
   })
 
   it('imports a file of ACLs whole, denials first, and only once', async () => {

@@ -57,9 +57,9 @@ describe('commands for schemas', () => {
       'z, version 1: the target has another schema',
     )
     await target.add('mine', record('Mine'))
-    await run('schema delete z --permanent')
+    await run('schema delete z --permanent --yes')
     expect(await run(`migrate plan ${route}`, 1)).to.include('z, version 1: its id 1 belongs to mine')
-    await run('schema delete mine --permanent')
+    await run('schema delete mine --permanent --yes')
     await run(`migrate copy ${route} --until-caught-up`)
     await source.add('orders-value', orderWithNote)
     for (const path of ['a', 'z', 'orders-value/versions/1']) await source.ask(`DELETE /subjects/${path}`)

@@ -139,7 +139,7 @@ describe('groups on the command line', function () {
       expect(await succeed('group', 'describe', 'growing')).to.match(
         /^growing: \d+ m .*behind, growing by .* a minute\n/,
       )
-      const refused = await run(['group', 'reset-offsets', 'growing', '--to', 'latest'])
+      const refused = await run(['group', 'reset-offsets', 'growing', '--to', 'latest', '--yes'])
       expect(refused.exitCode).to.equal(1)
       expect(refused.stderr).to.contain('has 1 member\n').and.contain('Stop its consumers first')
       break
@@ -179,7 +179,7 @@ describe('groups on the command line', function () {
     const topic = await newTopic(2, 5)
     const admin = client.admin()
     await admin.resetOffsets('moved', 'latest', { topic })
-    const reset = (...more: string[]) => succeed('group', 'reset-offsets', 'moved', ...more)
+    const reset = (...more: string[]) => succeed('group', 'reset-offsets', 'moved', '--yes', ...more)
     expect(await reset('--to', 'earliest', '--dry-run')).to.contain(
       '10 records will be read again\nnothing was changed',
     )
@@ -195,7 +195,7 @@ describe('groups on the command line', function () {
     expect(many.stderr).to.contain('a different record in each of the 2 partitions')
     const beyond = await run(['group', 'reset-offsets', 'moved', '--to', '99', '-p', '0'])
     expect(beyond.stderr).to.contain(`partition 0 of ${topic} has no offset 99 yet: it ends at 5`)
-    expect(await succeed('group', 'delete-offsets', 'moved', '--topic', topic, '-p', '1')).to.equal(
+    expect(await succeed('group', 'delete-offsets', 'moved', '--topic', topic, '-p', '1', '--yes')).to.equal(
       `deleted the positions of group moved in partition 1 of ${topic}\n`,
     )
     const unread = await newTopic(1, 1)
@@ -206,10 +206,10 @@ describe('groups on the command line', function () {
     expect(refused.exitCode).to.equal(1)
     expect(refused.stderr).to.contain('there is no group "mvoed"\n  Did you mean "moved"?').and.contain('--create')
     expect(await admin.listGroups({ prefix: 'mvoed' })).to.deep.equal([])
-    expect(await succeed(...other, '--create')).to.contain('moved group mvoed')
+    expect(await succeed(...other, '--create', '--yes')).to.contain('moved group mvoed')
     const typo = await run(['group', 'describe', 'move'])
     expect(typo.stderr).to.equal('error: there is no group "move"\n  Did you mean "moved"?\n')
-    expect(await succeed('group', 'delete', 'moved')).to.equal('deleted group moved\n')
+    expect(await succeed('group', 'delete', 'moved', '--yes')).to.equal('deleted group moved\n')
     expect(await admin.listGroups({ prefix: 'moved' })).to.deep.equal([])
   })
 
@@ -278,13 +278,13 @@ describe('groups on the command line', function () {
     expect(await work('mail')).to.have.members([`${topic}:1`, `${topic}:3`, `${topic}:5`])
     expect(await work('other')).to.deep.equal([])
     expect(await work('mail')).to.deep.equal([])
-    const reset = await run(['group', 'reset-offsets', 'mail', '--to', 'earliest'])
+    const reset = await run(['group', 'reset-offsets', 'mail', '--to', 'earliest', '--yes'])
     expect(reset.stdout).to.contain('\n6 records will be read again')
     expect(reset.stderr).to.contain(`--topic ${dead}`)
     expect(await work('mail')).to.have.lengthOf(6)
     // A group that reads nothing but letters moves like any other.
     await client.admin().resetOffsets('alarm', 'latest', { topic: dead })
-    expect(await succeed('group', 'reset-offsets', 'alarm', '--to', 'earliest')).to.contain('in 1 partition')
+    expect(await succeed('group', 'reset-offsets', 'alarm', '--to', 'earliest', '--yes')).to.contain('in 1 partition')
   })
 
   it('a letter that fails again waits again', async () => {

@@ -113,7 +113,7 @@ describe('command line on a terminal', function () {
     const topic = await topicOf('one', 'two')
     for (const answer of ['n\n', ctrlC]) {
       const asked = open(['topic', 'delete', topic])
-      await asked.until(`delete topic ${topic} and its 2 records? [y/N]`)
+      await asked.until(`delete topic ${topic} with 2 records? [y/N]`)
       asked.type(answer)
       expect(await asked.exit, JSON.stringify(answer)).to.equal(2)
       expect(asked.output).to.contain('nothing was done').and.contain('--yes')
@@ -125,7 +125,7 @@ describe('command line on a terminal', function () {
     expect(records.output).to.contain('now begins at offset 1')
     expect(await hasTopic(topic)).to.equal(true)
     const asked = open(['topic', 'delete', topic])
-    await asked.until('and its 1 record? [y/N]')
+    await asked.until('with 1 record? [y/N]')
     asked.type('yes\n')
     expect(await asked.exit).to.equal(0)
     expect(await hasTopic(topic)).to.equal(false)

@@ -8,9 +8,11 @@ import { jsonFile } from './protocol-pages.mjs'
 const responseFlag = 1
 const errorFlags = 3
 
-export function renderFramesJson({ codecs, FrameWriter, exampleMessages, messageRows, errorRows, errorsOf }) {
+export function renderFramesJson(tables) {
+  const { codecs, FrameWriter, exampleMessages, messageRows, errorRows, errorsOf, protocolVersion } = tables
   const write = (messages) => {
     const writer = new FrameWriter()
+    writer.body.protocolVersion = protocolVersion
     for (const { api, flags, correlationId, fields, codec } of messages) {
       codec.write(writer.begin(api, flags, correlationId), fields)
       writer.end()

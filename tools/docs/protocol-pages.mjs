@@ -104,12 +104,16 @@ function messageSection(name, row, errorsOf) {
   ]
 }
 
+function aboutOf({ about, since }) {
+  return since === undefined ? about : `${about} Only on connections with protocol version ${since} or later.`
+}
+
 function fieldTable(fields) {
   if (fields.length === 0) return ['No fields.']
   return [
     '| Field | Type | Meaning |',
     '|---|---|---|',
-    ...fields.map((f) => cells([`\`${f.name}\``, `\`${f.type}\``, f.about])),
+    ...fields.map((f) => cells([`\`${f.name}\``, `\`${f.type}\``, aboutOf(f)])),
   ]
 }
 

@@ -11,7 +11,7 @@ import {
   type PointHead,
   type Reservation,
 } from '#core/archive/catalog.js'
-import { longLeap } from '#core/archive/record-counts.js'
+import { longLeap, markerLeap } from '#core/archive/record-counts.js'
 import { byName, covers } from '#core/archive/reservations.js'
 import type { Uuid } from '#core/base/bytes/uuid.js'
 import { regionOf } from '#core/cluster/metadata/archive-image.js'
@@ -29,8 +29,6 @@ export interface Leap {
   readonly losses: number
 }
 
-/** After its last point, a closed topic can still get the markers of transactions that were open. */
-const markerLeap = 10_000
 /** Each takes reading a point. */
 const maxLives = 8
 

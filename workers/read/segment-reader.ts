@@ -7,6 +7,7 @@ import type { ReadAt } from '#core/storage/log/batch-scanner.js'
 import { parseSegmentFileName } from '#core/storage/log/index-format.js'
 import type { Disk, FileHandle } from '../shared/disk.js'
 import { findBatch, type WantedBatch, wholeBatches } from '../shared/segmented-log/batch-finder.js'
+import { indexedPosition } from '../shared/segmented-log/index-search.js'
 import type { SegmentBounds } from '../shared/segmented-log/offset-check.js'
 
 /** The range to read from a segment. The file may extend past the high watermark: see WantedBatch. */
@@ -46,10 +47,6 @@ export const maxOpenSegments = 64
 /** How many readers' positions are remembered per segment. */
 const maxEnds = 32
 const tidyIntervalMs = 2000
-const indexEntryBytes = 8
-/** An index is read in pages, so the last nine steps of a search share one read. */
-const indexPage = new Uint8Array(4096)
-const indexView = new DataView(indexPage.buffer)
 
 export class SegmentReader {
   private readonly disk: Disk
@@ -68,7 +65,8 @@ export class SegmentReader {
   find(path: string, partitionId: number, wanted: WantedRange, rewrites = 0): FoundRange {
     const { endPosition, endOffset, highWatermark, maxBytes, offset } = wanted
     const segment = this.segment(path, partitionId, rewrites)
-    const fromPosition = segment.ends.get(offset) ?? this.indexedPosition(segment, offset, endPosition)
+    const fromPosition =
+      segment.ends.get(offset) ?? indexedPosition(this.disk, path, offset - segment.baseOffset, endPosition)
     const start = segment.ends.delete(offset) ? offset : 'listed'
     const bounds = { path, baseOffset: segment.baseOffset, endOffset, sizeBytes: endPosition }
     const { position, sizeBytes } = findBatch(this.disk, bounds, segment.read, {
@@ -97,45 +95,6 @@ export class SegmentReader {
     })
     if (whole.lengthBytes > 0) rememberEnd(segment, whole.endOffset, position + whole.lengthBytes)
     return whole.lengthBytes
-  }
-
-  /** The position of the last index entry at or below `offset`, 0 when the index does not help. */
-  private indexedPosition(segment: OpenSegment, offset: number, limit: number): number {
-    const path = `${segment.path.slice(0, -'.log'.length)}.index`
-    if (!this.disk.exists(path)) {
-      // Throws if the segment was deleted, and its index with it: a search from the start would take long.
-      this.disk.sizeOf(segment.path)
-      return 0
-    }
-    const file = this.disk.open(path, 'read')
-    try {
-      return this.searchIndex(file, offset - segment.baseOffset, limit)
-    } finally {
-      this.disk.close(file)
-    }
-  }
-
-  private searchIndex(file: FileHandle, relativeOffset: number, limit: number): number {
-    let pageNumber = -1
-    let pageBytes = 0
-    let low = 0
-    let high = Math.floor(this.disk.size(file) / indexEntryBytes)
-    let position = 0
-    while (low < high) {
-      const middle = (low + high) >> 1
-      const number = Math.floor((middle * indexEntryBytes) / indexPage.length)
-      const at = (middle * indexEntryBytes) % indexPage.length
-      if (number !== pageNumber) pageBytes = this.disk.read(file, indexPage, number * indexPage.length)
-      pageNumber = number
-      if (at + indexEntryBytes > pageBytes) return 0
-      if (indexView.getInt32(at) > relativeOffset) high = middle
-      else {
-        position = indexView.getInt32(at + 4)
-        low = middle + 1
-      }
-    }
-    // An entry may be written before what it points to is settled.
-    return position < limit ? position : 0
   }
 
   /**

@@ -3,12 +3,16 @@
  * Runs on: shard worker. Touches: the board, partitions (reads).
  */
 import { PartitionBoard } from '#core/threads/mailbox/partition-board.js'
+import { readCost } from './counts/header-walk.js'
+import { counterOf } from './counts/record-counter.js'
 import type { Partition } from './partition.js'
 
 /** A step runs ten times a second and takes up to 0.3 ms. */
 const changesPerStep = 2000
 /** Reviews find deleted partitions, and sizes that changed without a commit. */
 const reviewsPerStep = 200
+/** For counting the records of partitions with gaps. The next step goes on from there. */
+const countBytesPerStep = 6 * readCost
 
 export class BoardUpdater {
   /**
@@ -22,6 +26,7 @@ export class BoardUpdater {
   private readonly free: number[] = []
   private readonly changed = new Set<Partition>()
   private nextReview = 0
+  private readonly budget = { bytes: 0 }
 
   constructor(memory: SharedArrayBuffer, partitions: ReadonlyMap<number, Partition>) {
     this.board = new PartitionBoard(memory)
@@ -35,6 +40,7 @@ export class BoardUpdater {
   }
 
   step(): void {
+    this.budget.bytes = countBytesPerStep
     let count = 0
     for (const partition of this.changed) {
       if (count++ === changesPerStep) break
@@ -62,7 +68,10 @@ export class BoardUpdater {
 
   private show(partition: Partition): void {
     const slot = this.slots.get(partition) ?? this.takeSlot(partition)
-    if (slot >= 0) this.board.write(slot, partition.identity.partitionId, partition.figures())
+    if (slot < 0) return
+    const [figures, counter] = [partition.figures(), counterOf(partition)]
+    const { records, isExact } = counter.count(figures.logStartOffset, figures.highWatermark, this.budget)
+    this.board.write(slot, partition.identity.partitionId, figures, { records, isExact, gaps: counter.appendedGaps })
   }
 
   /** Returns -1 if the board is full, in which case the partition's figures aren't published. */

@@ -34,6 +34,7 @@ import { PartitionFolders } from '../shared/partition-folders.js'
 import { partitionKey, type RecoveryPoint } from '../shared/recovery-point.js'
 import type { OpenFiles } from '../shared/segmented-log/open-files.js'
 import type { SegmentedLog } from '../shared/segmented-log/segmented-log.js'
+import { beginCounting, oldGapsOf } from './counts/record-counter.js'
 import { Partition } from './partition.js'
 import type { Shard } from './shard.js'
 
@@ -236,6 +237,7 @@ export class Placement {
     const firstRing = isUnproven && row.setId === undefined ? shard.volatileRing : ring
     const keyRules = keyRulesOf(topic, row.partition)
     const partition = new Partition({ identity, config, keyRules, log, producers, ring: firstRing }, shard)
+    beginCounting(partition, shard.rewrites, oldGapsOf(this.image, topic))
     partition.replica.setArchiveStart(topic.archive?.starts?.[row.partition] ?? -1)
     shard.sets?.place(partition)
     shard.partitions.set(ids.partitionId, partition)

@@ -33,12 +33,12 @@ import { OffsetCompletion, ProduceCompletion, StableOffsetCompletion } from './c
 import { RequesterCache } from './requester-cache.js'
 import { ChangeFeed } from './change-feed.js'
 import { IncomingBatch } from './incoming-batch.js'
+import { standingsOf } from './counts/standings.js'
 import { cutPartition } from './cut.js'
 import { latest, offsetForTimeInTiers } from './offset-for-time.js'
 import { noJournalSpace, Origin, type Partition } from './partition.js'
 import { ownerOf, type ReplyPort } from './reply-port.js'
 import type { Shard } from './shard.js'
-import { timeOfUnread } from './time-of-unread.js'
 import { abortMarkerFor, producersOf } from './transactions.js'
 import { WriteConditions } from './write-conditions.js'
 import { type RequestFrame, WriteLines } from './write-lines.js'
@@ -568,22 +568,8 @@ export class ShardAdapter {
   }
 
   private unread(port: ReplyPort, requestId: number): void {
-    const { view, bodyPosition: at } = this.frame
-    const { countAt, offsetsAt, offsetBytes, partitionIdAt: idAt } = UnreadRequest
-    const count = view.getUint32(at + countAt, true)
-    const states = new Float64Array(count * 3).fill(-1)
-    for (let index = 0; index < count; index++) {
-      const from = at + offsetsAt + index * offsetBytes
-      const partition = this.partitionOf(view.getUint32(from + idAt, true))
-      if (partition === undefined) continue
-      const offset = Math.max(view.getFloat64(from, true), partition.visibleStart)
-      const firstUnreadMs =
-        offset < partition.logStartOffset
-          ? this.shard.archive.timeAt(partition, offset)
-          : timeOfUnread(partition, offset, this.shard.commit.nowMs)
-      states.set([partition.visibleStart, partition.highWatermark, firstUnreadMs], index * 3)
-    }
-    port.unread(requestId, states)
+    const partitionOf = (partitionId: number) => this.partitionOf(partitionId)
+    port.unread(requestId, standingsOf(this.frame, partitionOf, this.shard.commit.nowMs))
   }
 
   private coordinate(port: ReplyPort, requestId: number, partitionId: number): boolean {

@@ -76,12 +76,6 @@ export class ShardArchive {
     return Math.min(highWatermark, Math.max(archiveStart, Math.min(wanted, this.archivedEnd(partition))))
   }
 
-  /** Roughly when a record in the archive was produced. Returns -1 unless its chunk is in the cache. */
-  timeAt(partition: Partition, offset: number): number {
-    // As in timeOfUnread, 0 counts as no time.
-    return this.cachedChunk(partition, offset)?.maxTimeMs || -1
-  }
-
   private cachedChunk({ identity }: Partition, offset: number): CachedChunk | undefined {
     return this.chunks
       .get(identity.partitionId)

@@ -14,6 +14,8 @@ export class ByteReader {
   private end = 0
   /** Longer arrays are refused. */
   maxElements = Number.POSITIVE_INFINITY
+  /** The connection's version of the protocol. Messages lack the fields that later versions added. */
+  protocolVersion = 0
 
   constructor(bytes: Uint8Array) {
     this.bytes = bytes

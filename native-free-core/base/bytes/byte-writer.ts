@@ -11,6 +11,8 @@ export class ByteWriter {
   private buffer: Uint8Array
   private view: DataView
   private at = 0
+  /** The connection's version of the protocol. Messages lack the fields that later versions added. */
+  protocolVersion = 0
 
   constructor(initialBytes = 256) {
     this.buffer = new Uint8Array(initialBytes)

@@ -1,8 +1,11 @@
 /**
  * Limits on what `streambus migrate` holds in memory. docs/reference/limits.md explains each.
- * Runs on: the command line. Touches: constants only.
+ * Runs on: the command line, shards. Touches: constants only.
  */
 const MiB = 1 << 20
+
+/** The topic in which a migration notes what it has copied. */
+export const ledgerTopic = '_streambus_migration'
 
 export const migrationLimits = {
   /** Above Kafka's largest request, so that any batch which it accepted fits. */

@@ -20,11 +20,13 @@ import { Grant } from '../common/grant.js'
 import type { JobRun } from './job-run.js'
 import type { JobWindow } from './job-window.js'
 import { isBlockedByLetters } from './locks.js'
-import { type Asked, isBefore } from './messages.js'
+import { type Asked, isBefore, type UnreadJobs } from './messages.js'
 import type { ShareGroup } from './share-group.js'
 import type { ShareParts } from './share-parts.js'
 
 const shownJobs = 50
+/** With a backlog in more partitions, the number of waiting jobs is an upper bound. */
+const countedPartitions = 64
 /** The oldest waiting job is looked for among the next to be taken, and those with the lowest offsets. */
 const searchedRuns = { inPartition: 256, inQueue: 4096 } as const
 const countNames = {
@@ -53,7 +55,7 @@ export class Descriptions {
       .flatMap((topic) => group.topics.get(topic.topicId)!.map((window) => [topic, window] as const))
   }
 
-  summary(group: ShareGroup, visible: Grant, shown = this.shownOf(group, visible)): QueueSummary {
+  summary(group: ShareGroup, visible: Grant, shown = this.shownOf(group, visible)): QueueSummary & UnreadJobs {
     const { nowMs } = this.parts.clock
     const { deadLetterTopic } = group.config
     const counts = { waiting: 0, delayed: 0, running: 0, retrying: 0, dying: 0 }
@@ -79,6 +81,12 @@ export class Descriptions {
       const isCauseShown = isLetterTopicShown && this.shownOf(group, Grant.all).length === shown.length
       problem = `dead letters can't be stored${isCauseShown ? `: ${group.letters.problem}` : ''}`
     }
+    const unread = shown.flatMap(([{ partitions }, { partition, cursors, endOffset }]) => {
+      const range = { partitionId: partitions[partition]!.partitionId, fromOffset: cursors.offset, toOffset: endOffset }
+      return cursors.offset >= 0 && cursors.offset < endOffset ? range : []
+    })
+    // Counts leave out aborted records, which are jobs for a queue that reads uncommitted ones.
+    const counted = unread.slice(0, group.config.isCommitted ? countedPartitions : 0)
     return {
       group: group.id,
       topics: [...new Set(shown.map(([{ name }]) => name))],
@@ -88,11 +96,13 @@ export class Descriptions {
       ...group.totals,
       oldest,
       isEstimate,
+      isExact: counted.length === unread.length,
       problem,
+      unread: counted,
     }
   }
 
-  describe(group: ShareGroup, visible: Grant): QueueDescription {
+  describe(group: ShareGroup, visible: Grant): QueueDescription & UnreadJobs {
     const shown = this.shownOf(group, visible)
     const partitions = shown.map(([{ name: topic }, window]): QueuePartition => {
       const { partition, cursors, startOffset } = window

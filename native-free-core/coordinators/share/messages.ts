@@ -32,6 +32,11 @@ export function json<Value>(): Shape<Value> {
 }
 
 const nothing = struct({})
+/** Offsets that `waiting` includes, although some may have no job. `isExact` holds once the front end has counted them. */
+export interface UnreadJobs {
+  readonly unread?: readonly { readonly partitionId: number; readonly fromOffset: number; readonly toOffset: number }[]
+}
+
 const entries = json<QueueEntries>()
 const place = { topicId: uuid, partition: i32 }
 /** Null stands for all of the topic's partitions. */
@@ -210,12 +215,16 @@ const messages = {
     request: struct({ feeder: i64, ticket: i64, stored: list(i32), problem: text }),
     response: nothing,
   },
-  describe: { api: 0x1_030a, request: struct({ group: text, visible: grant }), response: json<QueueDescription>() },
+  describe: {
+    api: 0x1_030a,
+    request: struct({ group: text, visible: grant }),
+    response: json<QueueDescription & UnreadJobs>(),
+  },
   /** A page of this coordinator's queues, by name. */
   list: {
     api: 0x1_030b,
     request: struct({ prefix: text, after: text, limit: i32, groups: grant, visible: grant }),
-    response: json<{ readonly queues: readonly QueueSummary[]; readonly hasMore: boolean }>(),
+    response: json<{ readonly queues: readonly (QueueSummary & UnreadJobs)[]; readonly hasMore: boolean }>(),
   },
   /** `dueMs` is -1 unless the record is delayed. `isPending`: an open transaction hides it from committed readers. */
   explain: {

@@ -41,6 +41,7 @@ const alwaysServed = new Set<ApiName>([
 
 /** These only read. PutKey is refused later, after the checks that it shares with GetKey. */
 const servedWhileStopping = new Set<ApiName>([
+  'CountRecords',
   'DescribeConnection',
   'DescribeTopic',
   'Fetch',

@@ -5,6 +5,7 @@
  */
 import type { Uuid } from '#core/base/bytes/uuid.js'
 import { plainTopicEntries } from '#core/base/config/topic-config.js'
+import { keepingRecords } from '#core/base/config/topic-tables.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { auditRetentionChangeOf } from '#core/cluster/metadata/audit-retention.js'
 import { checkFeatureLevel } from '#core/cluster/metadata/feature-level.js'
@@ -122,6 +123,16 @@ export class TopicAdmin {
       requireAuditRight(this.context.audit, caller)
       return apply(auditRetentionChangeOf(plainTopicEntries(recordOf(configs))))
     })
+  }
+
+  /** Checks a change, and returns the topic with the entries that it would have afterwards. */
+  async previewConfigs(caller: AdmittedCaller, request: NewConfigs) {
+    const topic = this.context.cluster.image().topicByName(request.name)!
+    // This throws if there is no such topic.
+    await this.alterConfigs(caller, { ...request, validateOnly: true })
+    const changes = keepingRecords(topic.configs, this.configsOf(caller, request))
+    const merged = Object.entries({ ...topic.configs, ...changes }).filter(([, text]) => text !== '')
+    return { topic, entries: Object.fromEntries(merged) }
   }
 
   /** Admits a change of a topic and lets `act` apply it. A validation changes nothing, so it is not audited. */

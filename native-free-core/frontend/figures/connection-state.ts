@@ -2,9 +2,10 @@
  * A connection's state and why it is slow, as far as a broker can tell.
  * Runs on: front-end threads. Touches: nothing.
  */
+import { totalText } from '#core/client/record-total.js'
 import type { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { aliasOf } from '#core/base/text/name-alias.js'
-import { countText, sizeText, spanText } from '#core/base/text/quantities.js'
+import { sizeText, spanText } from '#core/base/text/quantities.js'
 import type { ConnectionTraffic } from '../connections/connection-traffic.js'
 import type { Principal } from '../auth/principal.js'
 import type { MemberLag } from '../groups/group-lags.js'
@@ -147,7 +148,7 @@ function reasonOf(
   if (isAboveQuota === true) return { state: 'waits', why: 'Its requests wait because it is above a quota' }
   if (hasWaitingRequests) return { state: 'waits', why: 'Its requests wait for their turn: the broker is busy' }
   if (lag !== undefined) {
-    const count = `${countText(lag.lagRecords)} record${lag.lagRecords === 1 ? '' : 's'}`
+    const count = totalText({ records: lag.lagRecords, isExact: lag.isExact })
     return { state: 'behind', why: `Its program still has to finish ${count} of group ${aliasOf(lag.group)}` }
   }
   if (lateMs > patienceMs) return { state: 'own pace', why: 'It reads older records, as fast as it asks for them' }

@@ -8,6 +8,7 @@ import { Grant } from '#core/coordinators/common/grant.js'
 import type { QueueSummary } from '#core/wire/protocol/queue-documents.js'
 import type { FrontEndServices } from '../front-end-services.js'
 import { brokerCaller } from '../groups/broker-caller.js'
+import { withCountedJobs } from '../queues/counted-jobs.js'
 
 export interface QueueSample extends QueueSummary {
   /** -1 before the second sample. */
@@ -90,7 +91,9 @@ export class QueueSampler {
     const all = { prefix: '', limit: queuesPerPage, groups: Grant.all, visible: Grant.all }
     for (let [after, hasMore] = ['', true]; hasMore; ) {
       const page = await link.askAt(brokerCaller, coordinator, 'list', { ...all, after })
-      for (const one of page.queues) {
+      for (const one of await Promise.all(
+        page.queues.map((one) => withCountedJobs<QueueSummary>(this.services, one)),
+      )) {
         queues.set(one.group, { ...one, donePerS: rateOf(one, 'done'), deadPerS: rateOf(one, 'dead') })
         after = one.group
       }

@@ -15,6 +15,8 @@ import type { YieldIfDue } from './sort-in-slices.js'
 /** A topic's contents, and its rates between the last two refreshes. */
 export interface FiguresOfTopic {
   readonly records: number
+  /** How many of them are in partitions whose count is only an upper bound. A broker of 0.26 doesn't say. */
+  readonly unsureRecords?: number | undefined
   readonly sizeBytes: number
   /** The largest timestamp in the oldest segment of all partitions, or -1 if there is none. */
   readonly oldestMs: number
@@ -50,6 +52,11 @@ const nothing: FiguresOfTopic = {
   readBytesPerS: 0,
 }
 export const topicFigureNames = Object.keys(nothing)
+
+export function unsureRecordsOf({ records, unsureRecords = records }: FiguresOfTopic): number {
+  return unsureRecords
+}
+
 /**
  * Figures stay fresh for this long, or for 50 times as long as a refresh took. So watching 100,000 topics costs at most
  * 2 % of a core.
@@ -63,6 +70,7 @@ export function addFigures(one: FiguresOfTopic, other: FiguresOfTopic): FiguresO
   const oldest = [one.oldestMs, other.oldestMs].filter((timeMs) => timeMs >= 0)
   return {
     records: one.records + other.records,
+    unsureRecords: unsureRecordsOf(one) + unsureRecordsOf(other),
     sizeBytes: one.sizeBytes + other.sizeBytes,
     oldestMs: oldest.length === 0 ? -1 : Math.min(...oldest),
     writtenPerS: one.writtenPerS + other.writtenPerS,
@@ -78,6 +86,7 @@ class Row {
   figures = nothing
   // Being summed by the refresh that is under way.
   records = 0
+  unsureRecords = 0
   sizeBytes = 0
   oldestMs = -1
   written = 0
@@ -94,14 +103,16 @@ class Row {
 
   /** Ends a refresh. Returns whether anything has changed. */
   publish(seconds: number): boolean {
-    const { records, sizeBytes, oldestMs, written, read, figures: before } = this
+    const { records, unsureRecords, sizeBytes, oldestMs, written, read, figures: before } = this
     const wasQuiet = written === 0 && read === 0 && before.writtenPerS === 0 && before.readPerS === 0
-    const isSame = wasQuiet && records === before.records && sizeBytes === before.sizeBytes
+    const hasSameCount = records === before.records && unsureRecords === unsureRecordsOf(before)
+    const isSame = wasQuiet && hasSameCount && sizeBytes === before.sizeBytes
     if (!isSame || oldestMs !== before.oldestMs) {
       this.writtenSince += written
       this.readSince += read
       this.figures = {
         records,
+        unsureRecords,
         sizeBytes,
         oldestMs,
         writtenPerS: written / seconds,
@@ -111,6 +122,7 @@ class Row {
       }
     }
     this.records = this.sizeBytes = this.written = this.writtenBytes = this.read = this.readBytes = 0
+    this.unsureRecords = 0
     this.oldestMs = -1
     return !isSame
   }
@@ -121,6 +133,8 @@ interface SeenSlot {
   partitionId: number
   row: Row | undefined
   highWatermark: number
+  /** The high watermark without the gaps that were appended since the shard started. */
+  position: number
   appendedBytes: number
 }
 
@@ -216,7 +230,13 @@ export class TopicFigures implements PartitionEnds {
     this.placementVersion = placementVersion
     for (const { board, seen } of this.boards) {
       for (let slot = 0; slot < board.slotCount; slot++) {
-        const known = (seen[slot] ??= { partitionId: -1, row: undefined, highWatermark: 0, appendedBytes: 0 })
+        const known = (seen[slot] ??= {
+          partitionId: -1,
+          row: undefined,
+          highWatermark: 0,
+          position: 0,
+          appendedBytes: 0,
+        })
         if (mayHaveMoved) known.row = this.rowOf(known.partitionId)
         this.add(board, slot, known)
         if (slot % stepsPerLook === stepsPerLook - 1) await rest()
@@ -238,12 +258,15 @@ export class TopicFigures implements PartitionEnds {
     const highWatermark = board.highWatermarkAt(slot)
     const appendedBytes = board.appendedBytesAt(slot)
     const oldestMs = board.oldestMsAt(slot)
-    row.records += highWatermark - board.logStartOffsetAt(slot)
+    const position = highWatermark - board.appendedGapsAt(slot)
+    row.records += board.recordsAt(slot)
+    if (board.isBoundAt(slot)) row.unsureRecords += board.recordsAt(slot)
     row.sizeBytes += board.sizeBytesAt(slot)
     if (oldestMs >= 0 && (row.oldestMs < 0 || oldestMs < row.oldestMs)) row.oldestMs = oldestMs
-    row.written += Math.max(0, highWatermark - seen.highWatermark)
+    row.written += Math.max(0, position - seen.position)
     row.writtenBytes += Math.max(0, appendedBytes - seen.appendedBytes)
     seen.highWatermark = highWatermark
+    seen.position = position
     seen.appendedBytes = appendedBytes
   }
 
@@ -258,7 +281,8 @@ export class TopicFigures implements PartitionEnds {
     if (partitionId >= 0) this.byPartition.set(partitionId, seen)
     seen.partitionId = partitionId
     seen.row = this.rowOf(partitionId)
-    seen.highWatermark = isNew ? board.logStartOffsetAt(slot) : board.highWatermarkAt(slot)
+    seen.highWatermark = board.highWatermarkAt(slot)
+    seen.position = seen.highWatermark - board.appendedGapsAt(slot) - (isNew ? board.recordsAt(slot) : 0)
     seen.appendedBytes = isNew ? 0 : appendedBytes
   }
 

@@ -5,7 +5,7 @@
  * A search through 100,000 topics takes 25 ms, one slice per turn. Its result serves later pages and repeated requests
  * for 50 times as long as it took, so an open console costs at most 2 % of a core.
  */
-import { topicConfigTable } from '#core/base/config/topic-config.js'
+import { impliedDefaultsOf, topicConfigTable } from '#core/base/config/topic-config.js'
 import { holdsStreams } from '#core/base/config/topic-kind.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { MetadataImage, TopicImage } from '#core/cluster/metadata/metadata-image.js'
@@ -13,7 +13,7 @@ import type { ListTopicsRequest, ListTopicsResponse, TopicSummary } from '#core/
 import type { Principal } from '../auth/principal.js'
 import type { History } from './history.js'
 import { TopK, type YieldIfDue, sortInSlices } from './sort-in-slices.js'
-import type { FiguresOfTopic } from './topic-figures.js'
+import { type FiguresOfTopic, unsureRecordsOf } from './topic-figures.js'
 import type { Totals } from './totals.js'
 
 export interface TopicListOptions {
@@ -158,6 +158,7 @@ export class TopicList {
       retentionMs: retentionMsOf(topic),
       expiresMs: expiryOf(topic, figures),
       writtenPoints,
+      isExact: unsureRecordsOf(figures) === 0,
     }
   }
 }
@@ -168,8 +169,9 @@ function compare(one: Entry, other: Entry): number {
   return one.topic.name < other.topic.name ? -1 : 1
 }
 
-function retentionMsOf({ configs }: TopicImage): number {
-  if (holdsStreams(configs)) return -1
+function retentionMsOf(topic: TopicImage): number {
+  if (holdsStreams(topic.configs)) return -1
+  const configs = { ...impliedDefaultsOf(topic.configs), ...topic.configs }
   const retentionMs = Number(configs['retention.ms'] ?? topicConfigTable['retention.ms'].defaultValue)
   return configs['cleanup.policy'] === 'compact' || retentionMs > Number.MAX_SAFE_INTEGER ? -1 : retentionMs
 }

@@ -36,12 +36,18 @@ function replyBytesOf({ first: type, bytes }: Message): number {
     return frames.OffsetsReply.sizeBytes
   }
   if (type === RequestType.listOffsets && isSearchFromOffset(view)) return frames.OffsetsReply.sizeBytes
-  const count = (bytes.length - UnreadRequest.offsetsAt) / UnreadRequest.offsetBytes
-  const isUnread = type === RequestType.unread && count > 0 && count <= frames.maxUnreadOffsets
-  if (isUnread && count === view.getUint32(UnreadRequest.countAt, true)) {
-    return UnreadReply.statesAt + count * UnreadReply.stateBytes
+  if (type === RequestType.unread && isUnreadRequest(view)) {
+    const { statesAt, stateBytes, countBytes } = UnreadReply
+    return statesAt + view.getUint32(UnreadRequest.countAt, true) * (stateBytes + countBytes)
   }
   throw malformed(`a question of type ${type} with ${bytes.length} bytes`)
+}
+
+function isUnreadRequest(view: DataView): boolean {
+  const { countAt, offsetsAt, offsetBytes, endBytes } = UnreadRequest
+  const count = view.byteLength < offsetsAt ? 0 : view.getUint32(countAt, true)
+  const entryBytes = (view.byteLength - offsetsAt) / count
+  return count > 0 && count <= frames.maxUnreadOffsets && [offsetBytes, offsetBytes + endBytes].includes(entryBytes)
 }
 
 function isSearchFromOffset(view: DataView): boolean {

@@ -8,7 +8,8 @@ import type { GroupLagSummary, PartitionLag } from '#core/wire/protocol/codecs.g
 import { lagOf, watcher } from './group-lag.js'
 import { listPage } from './group-list.js'
 import type { FrontEndServices } from '../front-end-services.js'
-import { type Reading, readingOf } from './reading.js'
+import { standingsOf } from '../shards/standings.js'
+import { positionOf, type Reading, readingOf } from './reading.js'
 
 /** The pause between two groups. */
 const pauseMs = 20
@@ -24,20 +25,19 @@ const maxMembers = 32
 /** How many partitions of each group are kept for metrics. */
 const maxPartitions = 5
 
-type Lag = Pick<PartitionLag, 'lagMs' | 'lagRecords'>
+type Lag = Pick<PartitionLag, 'lagMs' | 'lagRecords' | 'isExact'>
 const worstFirst = (one: Lag, other: Lag): number => other.lagMs - one.lagMs || other.lagRecords - one.lagRecords
 
-const noLag: Lag = { lagRecords: 0, lagMs: 0 }
+const noLag: Lag = { lagRecords: 0, lagMs: 0, isExact: true }
 
 function sumOf(one: Lag, other: Lag): Lag {
-  return { lagRecords: one.lagRecords + other.lagRecords, lagMs: Math.max(one.lagMs, other.lagMs) }
+  const isExact = one.isExact && other.isExact
+  return { lagRecords: one.lagRecords + other.lagRecords, lagMs: Math.max(one.lagMs, other.lagMs), isExact }
 }
 
 /** How far behind a member of a group is, in the partitions that it owns. */
-export interface MemberLag {
+export interface MemberLag extends Lag {
   readonly group: string
-  readonly lagRecords: number
-  readonly lagMs: number
 }
 
 /** Groups per page of the list. Their answers are short, and sampling them takes a second or two. */
@@ -168,31 +168,23 @@ export class GroupLags {
   }
 
   private async summaryOf(group: string, late: Map<string, MemberLag>): Promise<GroupLagSummary> {
-    let [lagRecords, lagMs] = [0, 0]
     const partitions = await lagOf(this.services, watcher, group)
     for (const one of partitions) {
-      lagRecords += one.lagRecords
-      lagMs = Math.max(lagMs, one.lagMs)
       if (one.memberId === '' || one.lagMs < lateMs) continue
-      const before = late.get(one.memberId)
-      late.set(one.memberId, {
-        group,
-        lagRecords: (before?.lagRecords ?? 0) + one.lagRecords,
-        lagMs: Math.max(before?.lagMs ?? 0, one.lagMs),
-      })
+      late.set(one.memberId, { group, ...sumOf(late.get(one.memberId) ?? noLag, one) })
     }
-    const summary = { group, lagRecords, lagMs, sampledMs: this.services.context.loop.timeMs() }
+    const summary = { group, ...partitions.reduce(sumOf, noLag), sampledMs: this.services.context.loop.timeMs() }
     const behind = partitions.filter((one) => one.lagRecords > 0)
     this.partitions.set(summary, behind.sort(worstFirst).slice(0, maxPartitions))
     const topics = new Map<string, Lag>()
     for (const one of behind) topics.set(one.topic, sumOf(topics.get(one.topic) ?? noLag, one))
     this.topics.set(summary, topics)
-    this.byTopic.set(summary, this.readingsOf(group, partitions))
+    this.byTopic.set(summary, await this.readingsOf(group, partitions))
     return summary
   }
 
   /** `partitions` are sorted by topic. */
-  private readingsOf(group: string, partitions: readonly PartitionLag[]): Map<string, Reading> {
+  private async readingsOf(group: string, partitions: readonly PartitionLag[]): Promise<Map<string, Reading>> {
     const last = this.known.get(group)
     const before = last && this.byTopic.get(last)
     const nowMs = this.services.context.loop.nowMs()
@@ -200,8 +192,22 @@ export class GroupLags {
     for (let first = 0, end = 0; first < partitions.length; first = end) {
       const { topic } = partitions[first]!
       while (partitions[end]?.topic === topic) end++
-      readings.set(topic, readingOf(partitions.slice(first, end), before?.get(topic), nowMs))
+      const [own, earlier] = [partitions.slice(first, end), before?.get(topic)]
+      readings.set(topic, readingOf(own, await this.committedSince(earlier, own), earlier, nowMs))
     }
     return readings
+  }
+
+  /** Offsets would count markers and leaps too. */
+  private async committedSince(before: Reading | undefined, partitions: readonly PartitionLag[]): Promise<number> {
+    const image = this.services.context.cluster.image()
+    const ranges = partitions.flatMap((one) => {
+      const partitionId = image.topicById(one.topicId)?.partitions[one.partition]?.partitionId
+      const toOffset = positionOf(one)
+      const fromOffset = before?.offsets[one.partition] ?? toOffset
+      return partitionId !== undefined && fromOffset < toOffset ? { partitionId, fromOffset, toOffset } : []
+    })
+    const standings = await standingsOf(this.services, ranges, { isPartial: true })
+    return standings.reduce((sum, { records }) => sum + Math.max(0, records), 0)
   }
 }

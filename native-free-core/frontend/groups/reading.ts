@@ -5,14 +5,16 @@
 import type { PartitionLag } from '#core/wire/protocol/codecs.generated.js'
 
 export interface Reading {
-  /** Offsets committed, or -1 before the second sample. */
+  /** Records committed, or -1 before the second sample. */
   readonly perS: number
   /** -1 if it is unknown. */
   readonly lagMs: number
   /** Why it makes no progress although records are waiting, or empty. */
   readonly stall: string
-  /** The sums of its committed offsets, oldest first. */
+  /** How many records it has committed since its first sample, oldest first. */
   readonly samples: readonly (readonly [timeMs: number, position: number])[]
+  /** Where it is in each partition, by number. */
+  readonly offsets: readonly number[]
 }
 
 /** Clients commit only every few seconds, so a rate needs several samples. */
@@ -20,9 +22,20 @@ const maxSamples = 4
 /** Longer than the commit interval of a group that keeps up. */
 const stallMs = 30_000
 
-/** `partitions` are those of one topic. */
-export function readingOf(partitions: readonly PartitionLag[], before: Reading | undefined, nowMs: number): Reading {
-  const position = partitions.reduce((sum, one) => sum + Math.max(one.committedOffset, one.logStartOffset), 0)
+export function positionOf({ committedOffset, logStartOffset }: PartitionLag): number {
+  return Math.max(committedOffset, logStartOffset)
+}
+
+/** `partitions` are those of one topic, in which the group has committed `records` since `before`. */
+export function readingOf(
+  partitions: readonly PartitionLag[],
+  records: number,
+  before: Reading | undefined,
+  nowMs: number,
+): Reading {
+  const position = (before?.samples.at(-1)?.[1] ?? 0) + records
+  const offsets: number[] = []
+  for (const one of partitions) offsets[one.partition] = positionOf(one)
   const samples = [...(before?.samples ?? []), [nowMs, position] as const].slice(-maxSamples)
   const [sinceMs, earlier] = samples[0]!
   const perS = nowMs > sinceMs ? Math.max(0, (1000 * (position - earlier)) / (nowMs - sinceMs)) : -1
@@ -30,5 +43,5 @@ export function readingOf(partitions: readonly PartitionLag[], before: Reading |
   const hasMember = partitions.some(({ memberId }) => memberId !== '')
   const isStalled = lagMs > stallMs && (!hasMember || (perS === 0 && samples.length === maxSamples))
   const stall = hasMember ? 'has members, but they commit nothing' : 'has no member that reads this topic'
-  return { perS, lagMs, stall: isStalled ? stall : '', samples }
+  return { perS, lagMs, stall: isStalled ? stall : '', samples, offsets }
 }

@@ -8,6 +8,7 @@ import { authenticate } from './authenticate.js'
 import { initProducerId, clusterStatus, describeBrokerConfig, alterBrokerConfig } from './cluster.js'
 import { listConnections, findConnections, describeConnection, attachConnection, closeConnection } from './connections.js'
 import { describeCopies, listPartitions } from './copies.js'
+import { countRecords } from './count-records.js'
 import { credit } from './credit.js'
 import { describeSession } from './describe-session.js'
 import { fetch } from './fetch.js'
@@ -26,6 +27,7 @@ import { metadata } from './metadata.js'
 import { deleteRecords, listOffsets } from './offsets.js'
 import { ping } from './ping.js'
 import { describePipeline, reportFlow } from './pipeline.js'
+import { previewTopicConfig } from './preview-topic-config.js'
 import { produce } from './produce.js'
 import { openQueue, takeJobs, settleJobs, renewJobs, describeQueue, listQueues, explainJob, configureQueue, resetQueue, redriveJobs } from './queues.js'
 import { describeRows, changeRows } from './rows.js'
@@ -43,6 +45,7 @@ export const messages: readonly Message[] = [
   deleteTopic,
   describeTopic,
   alterTopicConfig,
+  previewTopicConfig,
   keepDeadLetters,
   addPartitions,
   deleteRecords,
@@ -86,6 +89,7 @@ export const messages: readonly Message[] = [
   describeCopies,
   listPartitions,
   partialDescribeTopic,
+  countRecords,
   partialGroupLag,
   getGroupHistory,
   describeConnection,

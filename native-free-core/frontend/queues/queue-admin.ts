@@ -16,7 +16,7 @@ import { internalTopicRefusal, isReservedTopicName } from '#core/cluster/metadat
 import { checkTopicName } from '#core/cluster/metadata/topic-name.js'
 import type { MessageRow } from '#core/wire/protocol/message-table.js'
 import type { TopicImage } from '#core/cluster/metadata/metadata-image.js'
-import type { Asked, FoundRange } from '#core/coordinators/share/messages.js'
+import type { Asked, FoundRange, UnreadJobs } from '#core/coordinators/share/messages.js'
 import { isDelayed, keyHashOf } from '#core/storage/log/delayed-record.js'
 import type { ApiName } from '#core/wire/protocol/codecs.generated.js'
 import type {
@@ -32,6 +32,7 @@ import type { BaseServices } from '../front-end-services.js'
 import { AsyncGate } from '../shards/async-gate.js'
 import type { BatchCache } from './batch-cache.js'
 import { checkQueueName, type CoordinatorLink, unknownQueue } from './coordinator-link.js'
+import { withCountedJobs } from './counted-jobs.js'
 import type { QueueCaller } from './queues.js'
 import {
   letterTopicSetting as letterTopic,
@@ -266,15 +267,17 @@ export class QueueAdmin {
     const mayRead =
       admission.rights.allows(caller, groupConfigsRow, group) || admission.rights.allows(caller, takeRow, group)
     const settings = mayRead ? this.inForce(caller, found.settings) : {}
-    return this.withPresentEnds({ ...withVisibleProblem(found, this.rightsOf(caller)), settings })
+    const visible = { ...withVisibleProblem(found, this.rightsOf(caller)), settings }
+    return withCountedJobs<QueueDescription>(this.services, await this.withPresentEnds(visible))
   }
 
   /** A coordinator learns only every few seconds where a partition with a backlog ends. */
-  private async withPresentEnds(queue: QueueDescription): Promise<QueueDescription> {
+  private async withPresentEnds(queue: QueueDescription & UnreadJobs): Promise<QueueDescription & UnreadJobs> {
     const { questions, context } = this.services
     const image = context.cluster.image()
     const isCommitted = queue.settings['share.isolation.level'] !== 'read_uncommitted'
-    let { waiting, isEstimate } = queue
+    let { waiting, isEstimate, isExact } = queue
+    const unread = [...(queue.unread ?? [])]
     const refresh = async (one: QueueDescription['partitions'][number]) => {
       const topic = image.topicByName(one.topic)
       const partitionId = topic?.partitions[one.partition]?.partitionId
@@ -283,12 +286,14 @@ export class QueueAdmin {
       const added = ((isCommitted ? state?.lastStableOffset : state?.highWatermark) ?? 0) - one.endOffset
       if (added <= 0) return one
       waiting += added
+      if (isCommitted) unread.push({ partitionId, fromOffset: one.endOffset, toOffset: one.endOffset + added })
+      else isExact = false
       isEstimate ||= hasDelays(topic!.configs)
       return { ...one, endOffset: one.endOffset + added, waiting: one.waiting + added }
     }
     const patience = new Promise<undefined>((resolve) => context.loop.after(500, () => resolve(undefined)))
     const partitions = await Promise.all(queue.partitions.map(refresh))
-    return { ...queue, partitions, waiting, isEstimate }
+    return { ...queue, partitions, waiting, isEstimate, isExact, unread }
   }
 
   /** A page of the queues that the caller may see, by name. An empty `next` means the end. */
@@ -304,7 +309,8 @@ export class QueueAdmin {
     const answers = await this.inspections.run(caller.account, ask)
     const all = answers.flatMap((answer) => answer.queues).sort((one, other) => (one.group < other.group ? -1 : 1))
     const hasMore = all.length > limit || answers.some((answer) => answer.hasMore)
-    const queues = all.slice(0, limit).map((one) => withVisibleProblem(one, this.rightsOf(caller)))
+    const visible = all.slice(0, limit).map((one) => withVisibleProblem(one, this.rightsOf(caller)))
+    const queues = await Promise.all(visible.map((one) => withCountedJobs<QueueSummary>(this.services, one)))
     return { queues, next: hasMore ? all[limit - 1]!.group : '' }
   }
 

@@ -83,8 +83,8 @@ async function searchTiers(
   }
 }
 
-/** Returns undefined if the batch can't be read here. */
-async function searchBatch(
+/** Searches the batch that holds `offset`, from there on. Returns undefined if the batch can't be read here. */
+export async function searchBatch(
   services: BaseServices,
   caller: SearchCaller,
   partitionId: number,

@@ -56,6 +56,9 @@ export class Replica {
   private ahead: ProducerState | undefined
   /** The aborted transactions whose markers aren't in a segment yet, in marker order. The log has the others. */
   readonly recentlyAborted: AbortedTransaction[] = []
+  /** The markers that it has got since it was opened, and the offset of the last one. */
+  markerCount = 0
+  lastMarkerOffset = -1
 
   constructor({ logStartOffset, endOffset, leaderEpoch, producers }: ReplicaStart) {
     this.logStartOffset = this.nextLogStartOffset = logStartOffset
@@ -171,6 +174,9 @@ export class Replica {
       return
     }
     const aborted = producers.endTransaction(marker, baseOffset)
-    if (aborted !== undefined && producers === this.producers) this.recentlyAborted.push(aborted)
+    if (producers !== this.producers) return
+    if (aborted !== undefined) this.recentlyAborted.push(aborted)
+    this.markerCount++
+    this.lastMarkerOffset = baseOffset
   }
 }

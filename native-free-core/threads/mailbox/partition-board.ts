@@ -16,7 +16,7 @@ import { fixedLimits } from '#core/base/config/fixed-limits.js'
 const headerBytes = 64
 const numbersPerSlot = 8
 /** Positions in a slot. The first number is 0 in a free slot. */
-const [idAt, logStartAt, endAt, sizeAt, appendedAt, oldestAt] = [0, 1, 2, 3, 4, 5]
+const [idAt, recordsAt, endAt, sizeAt, appendedAt, oldestAt, boundAt, gapsAt] = [0, 1, 2, 3, 4, 5, 6, 7]
 
 /** A partition as its board has it. */
 export interface PartitionFigures {
@@ -27,6 +27,14 @@ export interface PartitionFigures {
   readonly appendedBytes: number
   /** The largest timestamp in the oldest segment, from which retention.ms counts. -1 if there is none. */
   readonly oldestMs: number
+}
+
+export interface PartitionCounts {
+  readonly records: number
+  /** Otherwise `records` is an upper bound. */
+  readonly isExact: boolean
+  /** The offsets without records that were appended since the shard started. */
+  readonly gaps: number
 }
 
 /** Only as much of the memory is used as the partitions need. */
@@ -50,14 +58,16 @@ export class PartitionBoard {
     return Atomics.load(this.used, 0)
   }
 
-  write(slot: number, partitionId: number, figures: PartitionFigures): void {
+  write(slot: number, partitionId: number, figures: PartitionFigures, counts: PartitionCounts): void {
     const { numbers } = this
     const at = slot * numbersPerSlot
-    numbers[at + logStartAt] = figures.logStartOffset
     numbers[at + endAt] = figures.highWatermark
     numbers[at + sizeAt] = figures.sizeBytes
     numbers[at + appendedAt] = figures.appendedBytes
     numbers[at + oldestAt] = figures.oldestMs
+    numbers[at + recordsAt] = counts.records
+    numbers[at + boundAt] = Number(!counts.isExact)
+    numbers[at + gapsAt] = counts.gaps
     numbers[at + idAt] = partitionId + 1
     if (slot >= this.slotCount) Atomics.store(this.used, 0, slot + 1)
   }
@@ -71,12 +81,21 @@ export class PartitionBoard {
     return this.numbers[slot * numbersPerSlot + idAt]! - 1
   }
 
-  logStartOffsetAt(slot: number): number {
-    return this.numbers[slot * numbersPerSlot + logStartAt]!
-  }
-
   highWatermarkAt(slot: number): number {
     return this.numbers[slot * numbersPerSlot + endAt]!
+  }
+
+  recordsAt(slot: number): number {
+    return this.numbers[slot * numbersPerSlot + recordsAt]!
+  }
+
+  /** Whether `recordsAt` is only an upper bound. */
+  isBoundAt(slot: number): boolean {
+    return this.numbers[slot * numbersPerSlot + boundAt] === 1
+  }
+
+  appendedGapsAt(slot: number): number {
+    return this.numbers[slot * numbersPerSlot + gapsAt]!
   }
 
   sizeBytesAt(slot: number): number {

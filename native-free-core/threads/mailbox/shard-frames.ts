@@ -291,13 +291,28 @@ export const TakeAnswerRequest = { answerIdAt: 8, fromAt: 12, maxBytesAt: 16, si
  */
 export const EventsReply = { countAt: 8, eventsAt: 16, eventHeadBytes: 8, sizeBytes: 8192 } as const
 
-/** unread: how many offsets u32 @8, then from @16 on for each: the offset f64, the partition id u32 @8. */
-export const UnreadRequest = { countAt: 8, offsetsAt: 16, offsetBytes: 16, partitionIdAt: 8, flagsAt: 12 } as const
 /**
- * Reply: for each offset three f64 from @8 on: the partition's log start, its high watermark, and roughly when the
+ * unread: how many offsets u32 @8, then from @16 on for each: the offset f64, the partition id u32 @8. From feature
+ * level 10 on, an f64 for each may follow: the offset at which its count ends. Such a request gets no times.
+ */
+export const UnreadRequest = {
+  countAt: 8,
+  offsetsAt: 16,
+  offsetBytes: 16,
+  partitionIdAt: 8,
+  flagsAt: 12,
+  endBytes: 8,
+} as const
+/**
+ * Reply: for each offset three f64 from @8 on: the partition's log start, its high watermark, and when the
  * first record at or after the offset was produced. All are -1 for a partition that isn't here. The last is -1 if there
  * is no such record or it has no time.
+ *
+ * Unless the broker is of 0.26 or earlier, three more f64 for each follow: the number of records from the offset on,
+ * its Exactness, and -1 or the offset of a record that has a better time, but that a shard can't read.
  */
-export const UnreadReply = { statesAt: 8, stateBytes: 24 } as const
+export const UnreadReply = { statesAt: 8, stateBytes: 24, countBytes: 24 } as const
+/** `unfinished` is a bound too, but the shard may get further with the next request. */
+export const Exactness = { bound: 0, exact: 1, unfinished: 2 } as const
 /** The most offsets in one request. An offset in a segment costs the shard a few small reads. */
 export const maxUnreadOffsets = 8

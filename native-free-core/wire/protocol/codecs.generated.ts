@@ -484,6 +484,8 @@ export interface PartitionLag {
   readonly lagRecords: number
   /** The age of the oldest of them. 0: there are none. -1: they have no time. */
   readonly lagMs: number
+  /** Otherwise the number of records is an upper bound. */
+  readonly isExact: boolean
 }
 
 export function writePartitionLag(writer: ByteWriter, value: PartitionLag): void {
@@ -496,6 +498,7 @@ export function writePartitionLag(writer: ByteWriter, value: PartitionLag): void
   writer.i64(value.endOffset)
   writer.i64(value.lagRecords)
   writer.i64(value.lagMs)
+  if (writer.protocolVersion >= 7) writer.bool(value.isExact)
 }
 
 export function readPartitionLag(reader: ByteReader): PartitionLag {
@@ -509,6 +512,55 @@ export function readPartitionLag(reader: ByteReader): PartitionLag {
     endOffset: reader.i64(),
     lagRecords: reader.i64(),
     lagMs: reader.i64(),
+    isExact: reader.protocolVersion >= 7 && reader.bool(),
+  }
+}
+
+/** Struct OffsetRange. */
+export interface OffsetRange {
+  /** The partition's number in its topic. */
+  readonly partition: number
+  /** The first offset. */
+  readonly fromOffset: number
+  /** The offset after the last one. -1: the partition's end. */
+  readonly endOffset: number
+}
+
+export function writeOffsetRange(writer: ByteWriter, value: OffsetRange): void {
+  writer.i32(value.partition)
+  writer.i64(value.fromOffset)
+  writer.i64(value.endOffset)
+}
+
+export function readOffsetRange(reader: ByteReader): OffsetRange {
+  return {
+    partition: reader.i32(),
+    fromOffset: reader.i64(),
+    endOffset: reader.i64(),
+  }
+}
+
+/** The number of records in a partition, or in a range of its offsets. */
+export interface PartitionCount {
+  /** The partition's number in its topic. */
+  readonly partition: number
+  /** The number of records. -1: the partition can't be reached. */
+  readonly records: number
+  /** Otherwise the number of records is an upper bound. */
+  readonly isExact: boolean
+}
+
+export function writePartitionCount(writer: ByteWriter, value: PartitionCount): void {
+  writer.i32(value.partition)
+  writer.i64(value.records)
+  writer.bool(value.isExact)
+}
+
+export function readPartitionCount(reader: ByteReader): PartitionCount {
+  return {
+    partition: reader.i32(),
+    records: reader.i64(),
+    isExact: reader.bool(),
   }
 }
 
@@ -522,6 +574,8 @@ export interface GroupLagSummary {
   readonly lagMs: number
   /** When the broker looked, in milliseconds since 1970. */
   readonly sampledMs: number
+  /** Otherwise the number of records is an upper bound. */
+  readonly isExact: boolean
 }
 
 export function writeGroupLagSummary(writer: ByteWriter, value: GroupLagSummary): void {
@@ -529,6 +583,7 @@ export function writeGroupLagSummary(writer: ByteWriter, value: GroupLagSummary)
   writer.i64(value.lagRecords)
   writer.i64(value.lagMs)
   writer.i64(value.sampledMs)
+  if (writer.protocolVersion >= 7) writer.bool(value.isExact)
 }
 
 export function readGroupLagSummary(reader: ByteReader): GroupLagSummary {
@@ -537,6 +592,7 @@ export function readGroupLagSummary(reader: ByteReader): GroupLagSummary {
     lagRecords: reader.i64(),
     lagMs: reader.i64(),
     sampledMs: reader.i64(),
+    isExact: reader.protocolVersion >= 7 && reader.bool(),
   }
 }
 
@@ -695,7 +751,7 @@ export interface TopicSummary {
   readonly isInternal: boolean
   /** The number of partitions. */
   readonly partitions: number
-  /** The number of offsets from the first to the last record, over all partitions. */
+  /** The number of records in all partitions. */
   readonly records: number
   /** The size of the stored records. */
   readonly sizeBytes: number
@@ -713,6 +769,8 @@ export interface TopicSummary {
   readonly expiresMs: number
   /** Records written per second over the last hour, oldest first. */
   readonly writtenPoints: readonly number[]
+  /** Otherwise the number of records is an upper bound. */
+  readonly isExact: boolean
 }
 
 export function writeTopicSummary(writer: ByteWriter, value: TopicSummary): void {
@@ -730,6 +788,7 @@ export function writeTopicSummary(writer: ByteWriter, value: TopicSummary): void
   writer.i64(value.expiresMs)
   writer.count(value.writtenPoints.length)
   for (const item of value.writtenPoints) writer.f64(item)
+  if (writer.protocolVersion >= 7) writer.bool(value.isExact)
 }
 
 export function readTopicSummary(reader: ByteReader): TopicSummary {
@@ -747,6 +806,7 @@ export function readTopicSummary(reader: ByteReader): TopicSummary {
     retentionMs: reader.i64(),
     expiresMs: reader.i64(),
     writtenPoints: readArray(reader, () => reader.f64()),
+    isExact: reader.protocolVersion >= 7 && reader.bool(),
   }
 }
 
@@ -1511,6 +1571,52 @@ export function writeAlterTopicConfigResponse(_writer: ByteWriter, _value: Alter
 
 export function readAlterTopicConfigResponse(_reader: ByteReader): AlterTopicConfigResponse {
   return {}
+}
+
+/** Checks an AlterTopicConfig, and says how many records it would delete. It changes nothing. */
+export interface PreviewTopicConfigRequest {
+  /** The topic's name. */
+  readonly name: string
+  /** The entries to change. */
+  readonly configs: readonly ConfigEntry[]
+}
+
+export function writePreviewTopicConfigRequest(writer: ByteWriter, value: PreviewTopicConfigRequest): void {
+  writer.string(value.name)
+  writer.count(value.configs.length)
+  for (const item of value.configs) writeConfigEntry(writer, item)
+}
+
+export function readPreviewTopicConfigRequest(reader: ByteReader): PreviewTopicConfigRequest {
+  return {
+    name: reader.string(),
+    configs: readArray(reader, () => readConfigEntry(reader)),
+  }
+}
+
+/** The answer to PreviewTopicConfig. */
+export interface PreviewTopicConfigResponse {
+  /** How many records it would delete. -1: a partition can't be reached. */
+  readonly records: number
+  /** Otherwise the number of records is an upper bound. */
+  readonly isExact: boolean
+  /** The settings that would delete them, with their new values. */
+  readonly causes: readonly ConfigEntry[]
+}
+
+export function writePreviewTopicConfigResponse(writer: ByteWriter, value: PreviewTopicConfigResponse): void {
+  writer.i64(value.records)
+  writer.bool(value.isExact)
+  writer.count(value.causes.length)
+  for (const item of value.causes) writeConfigEntry(writer, item)
+}
+
+export function readPreviewTopicConfigResponse(reader: ByteReader): PreviewTopicConfigResponse {
+  return {
+    records: reader.i64(),
+    isExact: reader.bool(),
+    causes: readArray(reader, () => readConfigEntry(reader)),
+  }
 }
 
 /** Declares that a topic holds dead letters. Unless it has a retention.ms of its own, it gets -1. */
@@ -3428,6 +3534,44 @@ export function readPartialDescribeTopicResponse(reader: ByteReader): PartialDes
   }
 }
 
+/** Counts a topic's records, without transaction markers, aborted records and gaps in the offsets. */
+export interface CountRecordsRequest {
+  /** The topic's name. */
+  readonly name: string
+  /** What to count. Empty: each partition as a whole. */
+  readonly ranges: readonly OffsetRange[]
+}
+
+export function writeCountRecordsRequest(writer: ByteWriter, value: CountRecordsRequest): void {
+  writer.string(value.name)
+  writer.count(value.ranges.length)
+  for (const item of value.ranges) writeOffsetRange(writer, item)
+}
+
+export function readCountRecordsRequest(reader: ByteReader): CountRecordsRequest {
+  return {
+    name: reader.string(),
+    ranges: readArray(reader, () => readOffsetRange(reader)),
+  }
+}
+
+/** The answer to CountRecords. */
+export interface CountRecordsResponse {
+  /** One for each range, in the same order. */
+  readonly counts: readonly PartitionCount[]
+}
+
+export function writeCountRecordsResponse(writer: ByteWriter, value: CountRecordsResponse): void {
+  writer.count(value.counts.length)
+  for (const item of value.counts) writePartitionCount(writer, item)
+}
+
+export function readCountRecordsResponse(reader: ByteReader): CountRecordsResponse {
+  return {
+    counts: readArray(reader, () => readPartitionCount(reader)),
+  }
+}
+
 /** Like GroupLag, but does not wait for partitions that can't be reached. */
 export interface PartialGroupLagRequest {
   /** The group's name. */
@@ -4795,6 +4939,7 @@ export const Api = {
   DeleteTopic: 4,
   DescribeTopic: 5,
   AlterTopicConfig: 6,
+  PreviewTopicConfig: 98,
   KeepDeadLetters: 161,
   AddPartitions: 160,
   DeleteRecords: 7,
@@ -4844,6 +4989,7 @@ export const Api = {
   DescribeCopies: 90,
   ListPartitions: 91,
   PartialDescribeTopic: 96,
+  CountRecords: 97,
   PartialGroupLag: 94,
   GetGroupHistory: 93,
   DescribeConnection: 45,
@@ -4889,6 +5035,7 @@ export const codecs = {
   DeleteTopic: { request: { write: writeDeleteTopicRequest, read: readDeleteTopicRequest }, response: { write: writeDeleteTopicResponse, read: readDeleteTopicResponse } },
   DescribeTopic: { request: { write: writeDescribeTopicRequest, read: readDescribeTopicRequest }, response: { write: writeDescribeTopicResponse, read: readDescribeTopicResponse } },
   AlterTopicConfig: { request: { write: writeAlterTopicConfigRequest, read: readAlterTopicConfigRequest }, response: { write: writeAlterTopicConfigResponse, read: readAlterTopicConfigResponse } },
+  PreviewTopicConfig: { request: { write: writePreviewTopicConfigRequest, read: readPreviewTopicConfigRequest }, response: { write: writePreviewTopicConfigResponse, read: readPreviewTopicConfigResponse } },
   KeepDeadLetters: { request: { write: writeKeepDeadLettersRequest, read: readKeepDeadLettersRequest }, response: { write: writeKeepDeadLettersResponse, read: readKeepDeadLettersResponse } },
   AddPartitions: { request: { write: writeAddPartitionsRequest, read: readAddPartitionsRequest }, response: { write: writeAddPartitionsResponse, read: readAddPartitionsResponse } },
   DeleteRecords: { request: { write: writeDeleteRecordsRequest, read: readDeleteRecordsRequest }, response: { write: writeDeleteRecordsResponse, read: readDeleteRecordsResponse } },
@@ -4938,6 +5085,7 @@ export const codecs = {
   DescribeCopies: { request: { write: writeDescribeCopiesRequest, read: readDescribeCopiesRequest }, response: { write: writeDescribeCopiesResponse, read: readDescribeCopiesResponse } },
   ListPartitions: { request: { write: writeListPartitionsRequest, read: readListPartitionsRequest }, response: { write: writeListPartitionsResponse, read: readListPartitionsResponse } },
   PartialDescribeTopic: { request: { write: writePartialDescribeTopicRequest, read: readPartialDescribeTopicRequest }, response: { write: writePartialDescribeTopicResponse, read: readPartialDescribeTopicResponse } },
+  CountRecords: { request: { write: writeCountRecordsRequest, read: readCountRecordsRequest }, response: { write: writeCountRecordsResponse, read: readCountRecordsResponse } },
   PartialGroupLag: { request: { write: writePartialGroupLagRequest, read: readPartialGroupLagRequest }, response: { write: writePartialGroupLagResponse, read: readPartialGroupLagResponse } },
   GetGroupHistory: { request: { write: writeGetGroupHistoryRequest, read: readGetGroupHistoryRequest }, response: { write: writeGetGroupHistoryResponse, read: readGetGroupHistoryResponse } },
   DescribeConnection: { request: { write: writeDescribeConnectionRequest, read: readDescribeConnectionRequest }, response: { write: writeDescribeConnectionResponse, read: readDescribeConnectionResponse } },

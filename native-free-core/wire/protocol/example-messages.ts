@@ -63,6 +63,7 @@ const topicSummary = {
   retentionMs: 604_800_000,
   expiresMs: 1_700_604_800_000,
   writtenPoints: [0, 2.5],
+  isExact: true,
 }
 const connection = {
   connectionId: 12,
@@ -139,6 +140,10 @@ export const exampleMessages: Examples = {
   },
   AddPartitions: { request: { name: 'orders', partitions: 12, validateOnly: false }, response: {} },
   AlterTopicConfig: { request: { name: 'orders', configs: [{ name: 'retention.ms', value: '' }] }, response: {} },
+  PreviewTopicConfig: {
+    request: { name: 'orders', configs: [{ name: 'retention.ms', value: '30' }] },
+    response: { records: 1000, isExact: false, causes: [{ name: 'retention.ms', value: '30ms' }] },
+  },
   KeepDeadLetters: { request: { name: 'orders.dead' }, response: {} },
   DeleteRecords: { request: { partitionId: 7, beforeOffset: -1 }, response: { logStartOffset: 1005 } },
   InitProducerId: { request: {}, response: { producerId: 1000, producerEpoch: 0 } },
@@ -272,6 +277,7 @@ export const exampleMessages: Examples = {
           endOffset: 50,
           lagRecords: 8,
           lagMs: 1200,
+          isExact: true,
         },
       ],
     },
@@ -279,7 +285,7 @@ export const exampleMessages: Examples = {
   GroupLags: {
     request: { prefix: '', limit: 20 },
     response: {
-      groups: [{ group: 'shop', lagRecords: 8, lagMs: 1200, sampledMs: 1_700_000_000_000 }],
+      groups: [{ group: 'shop', lagRecords: 8, lagMs: 1200, sampledMs: 1_700_000_000_000, isExact: true }],
       isWhole: true,
     },
   },
@@ -377,6 +383,10 @@ export const exampleMessages: Examples = {
   PartialDescribeTopic: {
     request: { name: 'orders' },
     response: { name: 'orders', topicId, configs: [], partitions: [] },
+  },
+  CountRecords: {
+    request: { name: 'orders', ranges: [{ partition: 0, fromOffset: 42, endOffset: -1 }] },
+    response: { counts: [{ partition: 0, records: 8, isExact: true }] },
   },
   PartialGroupLag: { request: { group: 'shop' }, response: { partitions: [] } },
   GetGroupHistory: {

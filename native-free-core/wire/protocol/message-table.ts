@@ -39,6 +39,8 @@ export interface FieldRow {
   /** A scalar, the name of a struct row, or either followed by [] for an array. */
   readonly type: string
   readonly about: string
+  /** The protocol version that added the field, which must be a bool. Earlier versions read it as false. */
+  readonly since?: number
 }
 
 export interface MessageRow {
@@ -76,6 +78,8 @@ const query = field('query', 'string', 'What to look for, in upper or lower case
 const skip = field('skip', 'u32', 'How many to leave out from the start of the list.')
 const limit = field('limit', 'u32', 'How many to return at most: 1 to 500.')
 const sinceMs = field('sinceMs', 'i64', 'Return what is newer than this, in milliseconds since 1970. 0: the last hour.')
+const isExact = field('isExact', 'bool', 'Otherwise the number of records is an upper bound.')
+const isExactSince7 = { ...isExact, since: 7 }
 const noLeader = ['NOT_LEADER_OR_FOLLOWER', 'NETWORK_EXCEPTION'] as const
 const storage = [...noLeader, 'KAFKA_STORAGE_ERROR', 'SEGMENT_DAMAGED', 'ARCHIVE_UNAVAILABLE', 'ARCHIVE_DAMAGED',
   'TOPIC_RESTORING', 'SHUTTING_DOWN'] as const
@@ -231,12 +235,24 @@ export const structRows: Readonly<Record<string, readonly FieldRow[]>> = {
     field('endOffset', 'i64', 'The offset after the last record.'),
     field('lagRecords', 'i64', 'How many records are not committed yet.'),
     field('lagMs', 'i64', 'The age of the oldest of them. 0: there are none. -1: they have no time.'),
+    isExactSince7,
+  ],
+  OffsetRange: [
+    partitionNumber,
+    field('fromOffset', 'i64', 'The first offset.'),
+    field('endOffset', 'i64', 'The offset after the last one. -1: the partition\'s end.'),
+  ],
+  PartitionCount: [
+    partitionNumber,
+    field('records', 'i64', 'The number of records. -1: the partition can\'t be reached.'),
+    isExact,
   ],
   GroupLagSummary: [
     group,
     field('lagRecords', 'i64', 'How many records are not committed yet, in all partitions.'),
     field('lagMs', 'i64', 'The age of the oldest of them. 0: there are none.'),
     field('sampledMs', 'i64', 'When the broker looked, in milliseconds since 1970.'),
+    isExactSince7,
   ],
   GroupInfo: [
     group,
@@ -275,7 +291,7 @@ export const structRows: Readonly<Record<string, readonly FieldRow[]>> = {
     field('topicId', 'uuid', 'The topic\'s id.'),
     field('isInternal', 'bool', 'The broker keeps data of its own in the topic.'),
     field('partitions', 'u32', 'The number of partitions.'),
-    field('records', 'i64', 'The number of offsets from the first to the last record, over all partitions.'),
+    field('records', 'i64', 'The number of records in all partitions.'),
     field('sizeBytes', 'i64', 'The size of the stored records.'),
     writtenPerS,
     writtenBytesPerS,
@@ -285,6 +301,7 @@ export const structRows: Readonly<Record<string, readonly FieldRow[]>> = {
     field('expiresMs', 'i64', 'When the oldest records become older than that, in milliseconds since 1970. -1: never, '
       + 'or not known.'),
     field('writtenPoints', 'f64[]', 'Records written per second over the last hour, oldest first.'),
+    isExactSince7,
   ],
   ShardSample: [
     field('busyShare', 'f64', 'Share of time that the shard was busy, 0 to 1.'),
@@ -496,6 +513,17 @@ export const messageRows: Readonly<Record<string, MessageRow>> = {
       field('configs', 'ConfigEntry[]', 'The entries to change.'),
     ],
     response: [],
+    errors: ['UNKNOWN_TOPIC_OR_PARTITION', 'INVALID_TOPIC_EXCEPTION', 'INVALID_CONFIG', ...metadataChange],
+  },
+  PreviewTopicConfig: {
+    api: 98, kind: 'request', since: 7, operation: 'alterConfigs', resource: 'topic',
+    about: 'Checks an AlterTopicConfig, and says how many records it would delete. It changes nothing.',
+    fields: [topicName, field('configs', 'ConfigEntry[]', 'The entries to change.')],
+    response: [
+      field('records', 'i64', 'How many records it would delete. -1: a partition can\'t be reached.'),
+      isExact,
+      field('causes', 'ConfigEntry[]', 'The settings that would delete them, with their new values.'),
+    ],
     errors: ['UNKNOWN_TOPIC_OR_PARTITION', 'INVALID_TOPIC_EXCEPTION', 'INVALID_CONFIG', ...metadataChange],
   },
   KeepDeadLetters: {
@@ -1057,6 +1085,13 @@ export const messageRows: Readonly<Record<string, MessageRow>> = {
         + 'logStartOffset, highWatermark, sizeBytes and segmentCount are -1.'),
     ],
     errors: ['UNKNOWN_TOPIC_OR_PARTITION', 'UNKNOWN_TOPIC_ID', 'THROTTLING_QUOTA_EXCEEDED'],
+  },
+  CountRecords: {
+    api: 97, kind: 'request', since: 7, operation: 'describe', resource: 'topic',
+    about: 'Counts a topic\'s records, without transaction markers, aborted records and gaps in the offsets.',
+    fields: [topicName, field('ranges', 'OffsetRange[]', 'What to count. Empty: each partition as a whole.')],
+    response: [field('counts', 'PartitionCount[]', 'One for each range, in the same order.')],
+    errors: ['UNKNOWN_TOPIC_OR_PARTITION', 'THROTTLING_QUOTA_EXCEEDED'],
   },
   PartialGroupLag: {
     api: 94, kind: 'request', since: 3, operation: 'describe', resource: 'group',

@@ -5,6 +5,9 @@
  */
 export const protocolVersion = 7
 
+/** From this version on, a broker knows CountRecords and PreviewTopicConfig, and says whether its counts are exact. */
+export const countProtocolVersion = 7
+
 /** From this version on, a broker knows KeepDeadLetters. */
 export const keptLettersProtocolVersion = 7
 

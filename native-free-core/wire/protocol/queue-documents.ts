@@ -53,6 +53,8 @@ export interface QueueSummary extends JobCounts, JobTotals {
   readonly oldest: OldestJob | null
   /** The queue has not read all of a topic with delays, so `waiting` and `delayed` are right only in their sum. */
   readonly isEstimate: boolean
+  /** Otherwise `waiting` is an upper bound. */
+  readonly isExact: boolean
   /** Why its dead letters can't be stored or its topic can't be read. Empty if all is well. */
   readonly problem: string
 }

@@ -57,6 +57,7 @@ export class BinarySession extends Session {
   private readsRefusals = false
   private readsReasons = false
   private out = new FrameWriter(512)
+  private protocolVersion = 0
 
   override leadingProduceBytes(frame: Uint8Array): number {
     if (frame.length <= 5 || frame[4]! * 256 + frame[5]! !== produceApi) return 0
@@ -197,6 +198,7 @@ export class BinarySession extends Session {
   private answer(apiNumber: number, correlationId: number, startedMs: number, write: (body: ByteWriter) => void): void {
     if (this.isClosed) return
     const { sizeBytes } = this.out
+    this.out.body.protocolVersion = this.protocolVersion
     write(this.out.begin(apiNumber, MessageFlag.response, correlationId))
     this.out.end()
     this.quota?.answered(apiNumber, this.out.sizeBytes - sizeBytes)
@@ -235,6 +237,7 @@ export class BinarySession extends Session {
 
   private greeted({ protocolVersion }: codecs.HelloResponse): void {
     this.isGreeted = true
+    this.protocolVersion = protocolVersion
     this.knowsClusters = protocolVersion >= clusterProtocolVersion
     this.readsRefusals = protocolVersion >= refusalProtocolVersion
     this.readsReasons = protocolVersion >= reasonProtocolVersion

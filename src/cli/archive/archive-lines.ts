@@ -65,7 +65,7 @@ export async function approve(
   plan: object,
 ): Promise<void> {
   if (yes) return
-  if (canAsk() && !invocation.isJson) return confirm(`${question}?`)
+  if (canAsk() && !invocation.isJson) return confirm(question)
   if (invocation.isJson) printJson({ ...plan, done: false })
   throw new StreamBusError('USAGE', 'nothing was done', { remedy: `To ${question}, add --yes.` })
 }

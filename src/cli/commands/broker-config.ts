@@ -10,6 +10,8 @@ import type { BrokerConfigEntry } from '#core/wire/protocol/codecs.generated.js'
 import type { Client } from '#src/client/index.js'
 import { describeRows } from '#src/client/row-requests.js'
 import { changeRows } from '../access/row-requests.js'
+import { lossOfBrokerConfig } from '#src/client/losses.js'
+import { confirm } from '../confirm.js'
 import type { Invocation } from '../environment.js'
 import { notice, printJson, printTable } from '../output.js'
 import { withBroker } from '../with-client.js'
@@ -31,12 +33,13 @@ export async function getClusterConfig(invocation: Invocation, key: string | und
 export interface SetOptions {
   readonly cluster?: boolean
   readonly unset: readonly string[]
+  readonly yes?: boolean
 }
 
 export async function setBrokerConfig(
   invocation: Invocation,
   changes: Readonly<Record<string, string>>,
-  { unset, cluster }: SetOptions,
+  { unset, cluster, yes }: SetOptions,
 ): Promise<void> {
   const reset = Object.fromEntries(unset.map((key) => [key, null]))
   if (Object.keys(changes).length + unset.length === 0) {
@@ -46,6 +49,8 @@ export async function setBrokerConfig(
     .map((name) => name.replace(/[+-]$/, ''))
     .filter((key) => rowOf(key)?.type === 'strings')
   const { entries, notes, removed } = await withBroker(invocation, async (client) => {
+    const loss = yes ? undefined : await lossOfBrokerConfig(client, { ...reset, ...changes })
+    if (loss !== undefined) await confirm(`delete ${loss}`)
     const before = lists.length === 0 ? [] : await client.admin().describeBrokerConfig([...new Set(lists)])
     const current = new Map(before.map(({ key, value }) => [key, itemsOf(value)]))
     if (cluster) return setForCluster(invocation, client, changes, unset, current)

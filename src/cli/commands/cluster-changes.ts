@@ -10,7 +10,7 @@ import { idsText } from '../cluster/cluster-lines.js'
 import { manage } from '#src/client/manage-requests.js'
 import { clusterOf, waitUntil } from '../cluster/cluster-requests.js'
 import { MoveGoal } from '../cluster/move-goal.js'
-import { canAsk, confirm } from '../confirm.js'
+import { confirm } from '../confirm.js'
 import type { Invocation } from '../environment.js'
 import { countOf, notice, printJson, printLine, printOutcome, printTable } from '../output.js'
 import { requireTopic, withBroker } from '../with-client.js'
@@ -109,10 +109,7 @@ export async function removeBroker(invocation: Invocation, brokerId: number): Pr
 
 export async function replaceDisk(invocation: Invocation, brokerId: number, { yes = false }): Promise<void> {
   const folder = `the old data folder of broker ${brokerId}`
-  if (!yes) {
-    if (!canAsk()) throw new StreamBusError('USAGE', 'nothing was done', { remedy: 'To accept the loss, add --yes.' })
-    await confirm(`give up ${folder} for good, with all records that only it holds?`)
-  }
+  if (!yes) await confirm(`give up ${folder} for good, with all records that only it holds`)
   await withBroker(invocation, (client) => manage(client, 'replace-disk', { brokerId }))
   const line = `gave up ${folder}; see what follows: ${invocation.typed} cluster status`
   printOutcome(invocation, line, { brokerId, done: true })

@@ -12,6 +12,7 @@ import { Manager } from '#src/tools/connect/manager.js'
 import { type RestOptions, serveRest } from '#src/tools/connect/rest-server.js'
 import { Store } from '#src/tools/connect/store.js'
 import { Worker } from '#src/tools/connect/worker.js'
+import { confirm } from '../confirm.js'
 import type { Invocation } from '../environment.js'
 import { countOf, notice, onInterrupt, printOutcome } from '../output.js'
 import { readSettingsFile } from '../settings-file.js'
@@ -30,6 +31,7 @@ export interface ConnectCommandOptions {
   readonly allowEnv?: readonly string[]
   readonly delete?: string
   readonly force?: boolean
+  readonly yes?: boolean
 }
 
 export async function runConnect(invocation: Invocation, options: ConnectCommandOptions): Promise<void> {
@@ -41,6 +43,8 @@ export async function runConnect(invocation: Invocation, options: ConnectCommand
     port === undefined ? undefined : { host, port, insecure, tls: tlsOf(options), broker: invocation.target() }
   await withManager(invocation, options, async (manager) => {
     if (options.delete === undefined) return work(manager, rest)
+    await manager.get(options.delete)
+    if (!options.yes) await confirm(`delete connector ${options.delete} with its position and slot`)
     await manager.delete(options.delete, options)
     printOutcome(invocation, `deleted connector ${options.delete}`, { deleted: options.delete })
   })

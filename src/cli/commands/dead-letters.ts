@@ -225,7 +225,7 @@ export async function redriveDeadLetters(
         for await (const letter of pendingDeadLetters(client, topic, { filter, group })) found.add(letter)
         if (found.isEmpty) await refuseWrongNames(client, topic, group)
         if (dryRun || found.count === 0) return report(invocation, topic, found, true)
-        if (asks) await confirm(`send ${found.text()}?`)
+        if (asks) await confirm(`send ${found.text()}`)
       }
       const pace = rate === undefined ? undefined : new Pace(rate)
       const textOf = (seconds: number) =>

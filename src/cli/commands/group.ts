@@ -1,11 +1,13 @@
 /**
  * `group list | describe | reset-offsets | delete | delete-offsets`.
- * Runs on: main. Touches: the client, stdout; asks on a terminal before a position is moved or deleted.
+ * Runs on: main. Touches: the client, stdout; asks before a position is moved or deleted.
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { aliasOf } from '#core/base/text/name-alias.js'
 import { jsonText, visibleInLine } from '#core/base/text/safe-text.js'
-import type { Client, OffsetReset, StartPoint } from '#src/client/index.js'
+import { totalText, upTo } from '#core/client/record-total.js'
+import type { Client, GroupPartitionDescription, OffsetReset, StartPoint } from '#src/client/index.js'
+import { effectOfMoves, progressOf } from '#src/client/losses.js'
 import { deadLetterTopicsOf } from '#src/client/processing/dead-letter-reader.js'
 import { quoted } from '../command-line.js'
 import { canAsk, confirm } from '../confirm.js'
@@ -54,7 +56,7 @@ function printGroups(invocation: Invocation, prefix: string, rows: GroupRow[], a
   )
   const records = toTheRight(
     'RECORDS',
-    rows.map(({ lagRecords }) => recordsText(lagRecords)),
+    rows.map(({ lagRecords, isExact }) => recordsText(lagRecords, isExact)),
   )
   printTable(
     ['GROUP', 'MEMBERS', 'BEHIND'.padStart(behind[0]!.length), 'RECORDS'.padStart(records[0]!.length)],
@@ -131,7 +133,7 @@ export interface ResetOptions {
 
 export async function resetOffsets(invocation: Invocation, given: string, options: ResetOptions): Promise<void> {
   const { to, topic, partition: partitions, create = false, dryRun = false } = options
-  const { group, resets } = await withClient(invocation, async (client) => {
+  const { group, resets, effect } = await withClient(invocation, async (client) => {
     const group = await groupNamed(client, given)
     if (!create) await requireGroup(client, group, ' To create it at this position, add --create and --topic.')
     const topics = topic === undefined ? await topicsToMove(invocation, client, group) : [topic]
@@ -142,15 +144,17 @@ export async function resetOffsets(invocation: Invocation, given: string, option
     const move = async (isDry: boolean) => (await Promise.all(topics.map((name) => moveIn(name, isDry)))).flat()
     const planned = await move(true)
     refuseOneForMany(options, planned)
-    if (dryRun) return { group, resets: planned }
-    if (canAsk() && options.yes !== true) {
-      printResets(planned)
-      await confirm(`move group ${aliasOf(group)}?`)
+    const counted = async (resets: OffsetReset[]) => ({ group, resets, effect: await effectOf(client, resets) })
+    if (dryRun) return counted(planned)
+    if (options.yes !== true) {
+      const effect = await effectOf(client, planned)
+      if (canAsk()) printResets(planned, effect)
+      await confirm(`move group ${aliasOf(group)}`, canAsk() ? '' : `Then ${effectText(effect)}.`)
     }
-    return { group, resets: await move(false) }
+    return counted(await move(false))
   })
   if (invocation.isJson) return printJson({ group, dryRun, partitions: resets })
-  printResets(resets)
+  printResets(resets, effect)
   printLine(
     dryRun
       ? 'nothing was changed (--dry-run)'
@@ -183,31 +187,49 @@ function refuseOneForMany({ to }: ResetOptions, planned: readonly OffsetReset[])
   })
 }
 
-/** Prints the resets and their effect on the group's consumers. */
-function printResets(resets: readonly OffsetReset[]): void {
-  if (resets.length === 0) return printStderr('the group has no partitions')
-  const changes = resets.map(({ before, logStartOffset, offset }) => offset - Math.max(before, logStartOffset))
-  const again = -changes.reduce((sum, change) => sum + Math.min(0, change), 0)
-  const skipped = changes.reduce((sum, change) => sum + Math.max(0, change), 0)
-  printTable(
-    ['TOPIC', 'PARTITION', 'FROM', 'TO', 'CHANGE'],
-    resets.map(({ topic, partition, before, offset }, index) => [
-      topic,
-      partition,
-      before < 0 ? '-' : before,
-      offset,
-      changeText(changes[index]!),
-    ]),
+type Effect = Awaited<ReturnType<typeof effectOfMoves>>
+
+const positionOf = ({ before, logStartOffset }: OffsetReset): number => Math.max(before, logStartOffset)
+
+function effectOf(client: Client, resets: readonly OffsetReset[]): Promise<Effect> {
+  return effectOfMoves(
+    client,
+    resets.map((one) => ({ topic: one.topic, partition: one.partition, from: positionOf(one), to: one.offset })),
   )
-  const parts = [
-    ...(again > 0 ? [`${countOf(again, 'record')} will be read again`] : []),
-    ...(skipped > 0 ? [`${countOf(skipped, 'record')} will be skipped`] : []),
-  ]
-  printLine(parts.length === 0 ? 'it is there already' : parts.join(', '))
 }
 
-function changeText(change: number): string {
-  return `${change > 0 ? '+' : change < 0 ? '-' : ''}${countText(Math.abs(change))}`
+/** Prints the resets and their effect on the group's consumers. */
+function printResets(resets: readonly OffsetReset[], effect: Effect): void {
+  if (resets.length === 0) return printStderr('the group has no partitions')
+  printTable(
+    ['TOPIC', 'PARTITION', 'FROM', 'TO', 'CHANGE'],
+    resets.map((one, index) => [
+      one.topic,
+      one.partition,
+      one.before < 0 ? '-' : one.before,
+      one.offset,
+      changeText(one, effect.counts[index]!),
+    ]),
+  )
+  printLine(effectText(effect))
+}
+
+function effectText({ again, skipped }: Effect): string {
+  const parts = [
+    ...(again.records === 0 ? [] : [`${totalText(again)} will be read again`]),
+    ...(skipped.records === 0 ? [] : [`${totalText(skipped)} will be skipped`]),
+  ]
+  return parts.length === 0 ? 'it is there already' : parts.join(', ')
+}
+
+function changeText(reset: OffsetReset, { records, isExact }: Effect['again']): string {
+  if (records <= 0) return records < 0 ? '?' : '0'
+  return `${upTo(records, isExact)}${reset.offset > positionOf(reset) ? '+' : '-'}${countText(records)}`
+}
+
+async function forgettingText(client: Client, partitions: readonly GroupPartitionDescription[]): Promise<string> {
+  const { read, left } = await progressOf(client, partitions)
+  return `The records stay. It has read ${totalText(read)}, and has ${totalText(left)} left.`
 }
 
 export interface DeleteOptions {
@@ -217,9 +239,9 @@ export interface DeleteOptions {
 export async function deleteGroup(invocation: Invocation, given: string, { yes }: DeleteOptions): Promise<void> {
   await withClient(invocation, async (client) => {
     const group = await groupNamed(client, given)
-    if (canAsk() && yes !== true) {
-      await explained(client, group, client.admin().describeGroup(group, { partial: true }))
-      await confirm(`delete group ${aliasOf(group)} and its positions? The records stay.`)
+    if (yes !== true) {
+      const { partitions } = await explained(client, group, client.admin().describeGroup(group, { partial: true }))
+      await confirm(`delete group ${aliasOf(group)} and its positions`, await forgettingText(client, partitions))
     }
     await explained(client, group, client.admin().deleteGroup(group))
     printOutcome(invocation, `deleted group ${aliasOf(group)}`, { group, deleted: true })
@@ -247,7 +269,12 @@ export async function deleteOffsets(
         remedy: `\`streambus group describe ${quoted(aliasOf(group))}\` shows the topics that it reads.`,
       })
     }
-    if (canAsk() && yes !== true) await confirm(`delete the positions of group ${aliasOf(group)} in ${which}?`)
+    if (yes !== true) {
+      const own = described.partitions.filter(
+        (one) => one.topic === topic && (partitions?.includes(one.partition) ?? true),
+      )
+      await confirm(`delete the positions of group ${aliasOf(group)} in ${which}`, await forgettingText(client, own))
+    }
     const deleted = client.admin().deleteGroupOffsets(group, topic, partitions === undefined ? {} : { partitions })
     await explained(client, group, withSuggestion(invocation, client, topic, deleted))
     printOutcome(invocation, `deleted the positions of group ${aliasOf(group)} in ${which}`, {

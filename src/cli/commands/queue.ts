@@ -1,14 +1,15 @@
 /**
  * `queue create | list | describe | why | set | reset | delete`.
- * Runs on: main. Touches: the client, stdout; asks on a terminal before jobs are discarded.
+ * Runs on: main. Touches: the client, stdout; asks before jobs are discarded.
  */
+import { totalText, upTo } from '#core/client/record-total.js'
 import { nearestOf } from '#core/base/errors/nearest.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { countText, spanText } from '#core/base/text/quantities.js'
 import { visibleInLine } from '#core/base/text/safe-text.js'
-import type { Client, JobCounts, QueueDescription, QueueSummary } from '#src/client/index.js'
+import type { Client, CountedRange, JobCounts, QueueDescription, QueueSummary } from '#src/client/index.js'
 import { quoted } from '../command-line.js'
-import { canAsk, confirm } from '../confirm.js'
+import { confirm } from '../confirm.js'
 import type { Invocation } from '../environment.js'
 import { standbyAdvice } from '../groups/group-requests.js'
 import { countOf, notice, printFacts, printJson, printLine, printOutcome, printStderr, printTable } from '../output.js'
@@ -53,13 +54,20 @@ export async function listQueues(invocation: Invocation, prefix: string): Promis
   const rowOf = (one: QueueSummary) => [
     one.group,
     one.workers,
-    ...states.map((state) => one[state]),
+    ...jobCells(one, one.isExact),
     one.done,
     one.dead,
     one.oldest === null ? '-' : spanText(one.oldest.waitedMs),
   ]
   printTable(['QUEUE', 'WORKERS', ...stateHeads, 'DONE', 'DEAD', 'OLDEST'], queues.map(rowOf))
   for (const { group, problem } of queues) if (problem !== '') printStderr(visibleInLine(`${group}: ${problem}`))
+}
+
+function jobCells(counts: JobCounts, isExact: boolean): (string | number)[] {
+  const words = upTo(counts.waiting, isExact)
+  return states.map((state) =>
+    state === 'waiting' && words !== '' ? words + countText(counts.waiting) : counts[state],
+  )
 }
 
 /** Adds the nearest name to the error for an unknown queue. */
@@ -97,7 +105,9 @@ export function describeQueue(invocation: Invocation, name: string): Promise<voi
         .why(oldest.id)
         .catch(() => undefined))
     const isRough = (state: string): boolean => isEstimate && (state === 'waiting' || state === 'delayed')
-    const counts = states.map((state) => `${isRough(state) ? 'about ' : ''}${countText(queue[state])} ${state}`)
+    const wordsOf = (state: string): string =>
+      isRough(state) ? 'about ' : state === 'waiting' ? upTo(queue.waiting, queue.isExact) : ''
+    const counts = states.map((state) => `${wordsOf(state)}${countText(queue[state])} ${state}`)
     const others = (['dropped', 'expired'] as const).flatMap((total) =>
       queue[total] > 0 ? `${countText(queue[total])} ${total}` : [],
     )
@@ -124,7 +134,7 @@ export function describeQueue(invocation: Invocation, name: string): Promise<voi
       printLine('')
       printTable(
         ['TOPIC', 'PARTITION', ...stateHeads],
-        shown.map((one) => [one.topic, one.partition, ...states.map((state) => one[state])]),
+        shown.map((one) => [one.topic, one.partition, ...jobCells(one, queue.isExact)]),
       )
       if (shown.length < partitions.length)
         printStderr(`these are the busiest of ${partitions.length} partitions; --json has all`)
@@ -187,15 +197,13 @@ export function resetQueue(invocation: Invocation, name: string, options: ResetQ
     const queue = await described(client, name)
     const topic = topicOf(queue, options)
     const start = to instanceof Date ? to.toISOString() : to === 'earliest' ? 'the start' : 'the end'
-    const count = queue.partitions.reduce((sum, one) => sum + (one.topic === topic ? openCount(one) : 0), 0)
-    const effect =
-      to === 'latest'
-        ? `discard ${countOf(count, 'job')}`
-        : `skip all jobs before ${start}, and run all later ones again`
-    if (canAsk() && options.yes !== true)
-      await confirm(`${to === 'earliest' ? `run all jobs in ${topic} again` : effect}?`)
+    const open = queue.partitions.reduce((sum, one) => sum + (one.topic === topic ? openCount(one) : 0), 0)
+    const unfinished = totalText({ records: open, isExact: queue.isExact }, 'job')
+    if (options.yes !== true) {
+      await confirm(to === 'latest' ? `discard ${unfinished}` : await rerunText(client, topic, to))
+    }
     await client.queue(name, { topic }).reset(to)
-    const discarded = to === 'latest' ? `, and has discarded ${countOf(count, 'job')}` : ''
+    const discarded = to === 'latest' ? `, and has discarded ${unfinished}` : ''
     printOutcome(invocation, `queue ${name} begins again at ${start} of ${topic}${discarded}`, {
       queue: name,
       topic,
@@ -204,11 +212,21 @@ export function resetQueue(invocation: Invocation, name: string, options: ResetQ
   })
 }
 
+async function rerunText(client: Client, topic: string, to: 'earliest' | Date): Promise<string> {
+  const admin = client.admin()
+  if (to === 'earliest') return `run ${totalText(await admin.countRecords(topic), 'job')} in ${topic} from the start`
+  const starts = await admin.listOffsets(topic, to)
+  const earlier = starts.map(({ partition, offset }) => ({ partition, endOffset: offset }))
+  const later = starts.flatMap(({ partition, offset }) => (offset < 0 ? [] : { partition, fromOffset: offset }))
+  const jobsIn = async (ranges: CountedRange[]) => totalText(await admin.countRecords(topic, { ranges }), 'job')
+  return `skip ${await jobsIn(earlier)} from before ${to.toISOString()}, and run ${await jobsIn(later)} from then on`
+}
+
 export function deleteQueue(invocation: Invocation, name: string, options: { readonly yes?: boolean }): Promise<void> {
   return withClient(invocation, async (client) => {
     const queue = await described(client, name)
-    if (canAsk() && options.yes !== true)
-      await confirm(`delete queue ${name}, which has ${countOf(openCount(queue), 'unfinished job')}?`)
+    const unfinished = totalText({ records: openCount(queue), isExact: queue.isExact }, 'unfinished job')
+    if (options.yes !== true) await confirm(`delete queue ${name}, which has ${unfinished}`)
     await client.admin().deleteGroup(name)
     printOutcome(invocation, `deleted queue ${name}`, { queue: name, deleted: true })
     if (queue.deadLetterTopic !== '') notice(invocation, `its dead letters stay in topic ${queue.deadLetterTopic}`)

@@ -5,7 +5,7 @@
 import type { RecoveryList, RecoveryRisk } from '#core/cluster/status/management.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { manage } from '#src/client/manage-requests.js'
-import { canAsk, confirm } from '../confirm.js'
+import { confirm } from '../confirm.js'
 import type { Invocation } from '../environment.js'
 import { countOf, printJson, printLine, printOutcome, printTable } from '../output.js'
 import { withBroker } from '../with-client.js'
@@ -29,7 +29,7 @@ export function recoverSets(invocation: Invocation, setIds: readonly number[], o
     }
     if (!invocation.isJson) printRisks(risks)
     if (options.dryRun === true) return invocation.isJson ? printJson({ recoveries: risks, done: false }) : undefined
-    if (options.yes !== true) await askFor(risks)
+    if (options.yes !== true) await confirm(`give up the other copies of ${sizeText(risks)} for good`)
     const { recovered } = await manage<{ recovered: string[] }>(client, 'recover', {
       names: risks.map(({ key }) => key),
     })
@@ -66,10 +66,4 @@ function printRisks(risks: readonly RecoveryRisk[]): void {
   )
   printTable(['SET', 'TOPIC', 'PARTITION', 'COPY TO KEEP', 'OFFSETS AT RISK'], rows)
   printLine(consequences)
-}
-
-/** Unlike other commands, this one doesn't take a script's consent for granted. */
-function askFor(risks: readonly RecoveryRisk[]): Promise<void> {
-  if (canAsk()) return confirm(`give up the other copies of ${sizeText(risks)} for good?`)
-  throw new StreamBusError('USAGE', 'nothing was done', { remedy: 'To accept the loss, add --yes.' })
 }

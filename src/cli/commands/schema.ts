@@ -9,7 +9,7 @@ import { indentedJson } from '#core/wire/schemas/schema-json.js'
 import { configText } from '#src/broker/config/config-text.js'
 import { startProgress } from '#src/terminal/progress.js'
 import { type RegisteredVersion, type RegistryHttp, statusOf, subjectPath } from '#src/tools/registry/registry-http.js'
-import { canAsk, confirm } from '../confirm.js'
+import { confirm } from '../confirm.js'
 import type { Invocation } from '../environment.js'
 import { ExitCode } from '../exit-code.js'
 import { notice, printJson, printOutcome, printTable } from '../output.js'
@@ -186,8 +186,8 @@ export async function remove(
     number === undefined
       ? [subject, subjectPath(subject)]
       : [`version ${number} of ${subject}`, versionPath(subject, number)]
-  if (!yes && canAsk())
-    await confirm(`Delete ${what}${permanent ? " for good? Its records can't be decoded afterwards." : '?'}`)
+  if (!yes && permanent) await confirm(`delete ${what} for good`, "Its records can't be decoded afterwards.")
+  else if (!yes) await confirm(`delete ${what}`)
   await registry.send('DELETE', path).catch((error: unknown) => {
     if (!permanent || statusOf(error) !== 404) throw error
   })

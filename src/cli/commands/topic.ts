@@ -1,25 +1,20 @@
 /**
  * `topic create | list | describe | alter | delete | delete-records`.
- * Runs on: main. Touches: the client, stdout; asks on a terminal before records are destroyed.
+ * Runs on: main. Touches: the client, stdout; asks before records are destroyed.
  */
 import { uuidToBase64 } from '#core/base/bytes/uuid.js'
 import { valueText } from '#core/base/config/config-row.js'
 import { kafkaSettingOf } from '#core/base/config/kafka-topic-settings.js'
-import {
-  effectiveTopicConfig,
-  hasDelays,
-  isCompacted,
-  plainTopicEntries,
-  topicConfigRows,
-  topicRowOf,
-} from '#core/base/config/topic-config.js'
+import { effectiveTopicConfig, plainTopicEntries, topicConfigRows, topicRowOf } from '#core/base/config/topic-config.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { nearestOf } from '#core/base/errors/nearest.js'
 import { internalTopicNames } from '#core/cluster/metadata/internal-topics.js'
-import type { Client, StartPoint, TopicDescription, TopicInfo } from '#src/client/index.js'
+import { totalOf, totalText, upTo } from '#core/client/record-total.js'
+import type { Client, PartitionCount, StartPoint, TopicDescription, TopicInfo } from '#src/client/index.js'
+import { lossOfConfig } from '#src/client/losses.js'
 import { backupOf, printWayBack, printWayToRecords, warningOf } from '../archive/topic-backup.js'
 import { idsText } from '../cluster/cluster-lines.js'
-import { canAsk, confirm } from '../confirm.js'
+import { confirm } from '../confirm.js'
 import type { Invocation } from '../environment.js'
 import {
   countOf,
@@ -126,11 +121,12 @@ export async function listTopics(invocation: Invocation, { internal = false }: L
 }
 
 export async function describeTopic(invocation: Invocation, name: string): Promise<void> {
-  const { topic, copies } = await withClient(invocation, async (client) => ({
+  const { topic, copies, counts } = await withClient(invocation, async (client) => ({
     topic: await withSuggestion(invocation, client, name, client.admin().describeTopic(name, { partial: true })),
     copies: await copiesOf(client, name),
+    counts: (await client.admin().countRecords(name)).partitions,
   }))
-  printTopic(invocation, topic, copies)
+  printTopic(invocation, topic, copies, counts)
   requireAllPartitions(topic.missingPartitions.map((partition) => ({ topic: name, partition })))
 }
 
@@ -138,26 +134,25 @@ function printTopic(
   invocation: Invocation,
   topic: TopicDescription,
   copies: Awaited<ReturnType<typeof copiesOf>>,
+  counts: readonly PartitionCount[],
 ): void {
   const partitions = topic.partitions.map((one) => {
     const { replicas, isr } = copies[one.partition] ?? { replicas: [], isr: [] }
-    return { ...one, replicas, isr }
+    return { ...one, ...(counts[one.partition] ?? { records: -1, isExact: false }), replicas, isr }
   })
   const hasCopies = partitions.some(({ replicas }) => replicas.length > 1)
   if (invocation.isJson) return printJson({ ...topic, partitions, topicId: uuidToBase64(topic.topicId) })
   const isTiered = topic.configs['remote.storage.enable'] === 'true'
-  const known = { ...topic, partitions: topic.partitions.filter(({ highWatermark }) => highWatermark >= 0) }
-  const count = known.partitions.length
+  const known = partitions.filter(({ highWatermark, records }) => highWatermark >= 0 && records >= 0)
+  const { records, isExact } = totalOf(known)
+  const count = known.length
   const part = count < partitions.length ? ` in ${count} of ${partitions.length} partitions` : ''
-  const size = bytesText(known.partitions.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0)) + part
+  const size = bytesText(known.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0)) + part
   printFacts([
     ['topic', topic.name],
     ['id', uuidToBase64(topic.topicId)],
     ['partitions', topic.partitions.length],
-    [
-      'records',
-      count === 0 ? 'unknown' : `${mayHaveGaps(known) ? 'up to ' : ''}${countText(recordCountOf(known))}${part}`,
-    ],
+    ['records', count === 0 ? 'unknown' : upTo(records, isExact) + countText(records) + part],
     ['size', count === 0 ? 'unknown' : isTiered ? `${size} on local disks; the archive has any older records` : size],
   ])
   printLine('')
@@ -206,21 +201,20 @@ function entryText(entry: string, value: string): string {
   return row?.type === 'integer' ? valueText(Number(value), row) : value
 }
 
-function mayHaveGaps({ configs, partitions }: TopicDescription): boolean {
-  // A billion offsets, and more than there are bytes: a restore may have leapt over them.
-  const isSparse = partitions.some((one) => one.highWatermark - one.logStartOffset > Math.max(1e9 - 1, one.sizeBytes))
-  const losesRecords = isCompacted(configs) || hasDelays(configs) || configs['kind'] === 'streams'
-  return !('cleanup.policy' in configs) || losesRecords || isSparse
+export interface DestroyOptions {
+  readonly yes?: boolean
 }
 
-function recordCountOf({ partitions }: TopicDescription): number {
-  return partitions.reduce((sum, { logStartOffset, highWatermark }) => sum + highWatermark - logStartOffset, 0)
+export interface AlterOptions extends DestroyOptions {
+  readonly config?: Entries
+  readonly unset?: readonly string[]
+  readonly partitions?: number
 }
 
 export async function alterTopic(
   invocation: Invocation,
   name: string,
-  { config = {}, unset = [], partitions }: { config?: Entries; unset?: readonly string[]; partitions?: number },
+  { config = {}, unset = [], partitions, yes }: AlterOptions,
 ): Promise<void> {
   const entries = { ...config, ...Object.fromEntries(unset.map((entry) => [entry, ''])) }
   const hasEntries = Object.keys(entries).length > 0
@@ -233,6 +227,9 @@ export async function alterTopic(
   const concernsKeys = Object.keys(entries).some((entry) => /^(key|retention|cleanup)\./.test(entry))
   await withClient(invocation, async (client) => {
     const admin = client.admin()
+    const loss =
+      hasEntries && !yes && (await withSuggestion(invocation, client, name, lossOfConfig(client, name, entries)))
+    if (loss) await confirm(`delete ${totalText(loss)} of topic ${name} by ${loss.causes}`)
     if (hasEntries) await withSuggestion(invocation, client, name, admin.alterTopicConfig(name, entries))
     // The change is already made, so a failure to describe the topic only loses the warning.
     if (concernsKeys) {
@@ -249,26 +246,16 @@ export async function alterTopic(
   printStderr('except those of StreamBus 0.9 or older: restart their consumers without a group, then their producers.')
 }
 
-export interface DestroyOptions {
-  readonly yes?: boolean
-}
-
 export async function deleteTopic(invocation: Invocation, name: string, { yes }: DestroyOptions): Promise<void> {
   const backup = await withClient(invocation, async (client) => {
     // A token may delete topics without the right to see the status.
     const found = await backupOf(client, name).catch(() => 'unknown' as const)
     if (typeof found === 'object' && found.gap !== undefined) notice(invocation, warningOf(name, found))
-    if (canAsk() && !yes) {
-      const topic = await withSuggestion(
-        invocation,
-        client,
-        name,
-        client.admin().describeTopic(name, { partial: true }),
-      )
-      const records = topic.missingPartitions.length > 0 ? 'records' : countOf(recordCountOf(topic), 'record')
+    if (!yes) {
+      const count = await withSuggestion(invocation, client, name, client.admin().countRecords(name))
       if (found === 'off') notice(invocation, 'warning: backups are off, so this is for good')
       const ending = typeof found === 'object' && found.gap !== undefined ? ' for good' : ''
-      await confirm(`delete topic ${name} and its ${records}${ending}?`)
+      await confirm(`delete topic ${name} with ${totalText(count)}${ending}`)
     }
     await withSuggestion(invocation, client, name, client.admin().deleteTopic(name))
     return found
@@ -291,10 +278,12 @@ export async function deleteRecords(
   const [starts, backup] = await withClient(invocation, async (client) => {
     const topic = await withSuggestion(invocation, client, name, client.admin().describeTopic(name))
     const before = await offsetsBefore(client, topic, options)
-    const count = recordsBefore(topic, before)
-    const found = count === 0 ? undefined : await backupOf(client, name).catch(() => undefined)
+    refuseBeyondEnd(topic, before)
+    const ranges = Array.from(before, ([partition, endOffset]) => ({ partition, endOffset }))
+    const count = await client.admin().countRecords(name, { ranges })
+    const found = count.records === 0 ? undefined : await backupOf(client, name).catch(() => undefined)
     if (typeof found === 'object' && found.gap !== undefined) notice(invocation, `warning: topic ${name} ${found.gap}.`)
-    if (canAsk() && !options.yes) await confirm(`delete ${countOf(count, 'record')} of topic ${name}?`)
+    if (!options.yes) await confirm(`delete ${totalText(count)} of topic ${name}`)
     return [await deleteBefore(client, name, before), found] as const
   })
   if (invocation.isJson) return printJson({ topic: name, partitions: starts })
@@ -304,21 +293,13 @@ export async function deleteRecords(
   if (typeof backup === 'object') printWayToRecords(invocation, name, backup)
 }
 
-/** Throws OFFSET_OUT_OF_RANGE for an offset beyond the high watermark. */
-function recordsBefore({ name, partitions }: TopicDescription, before: ReadonlyMap<number, number>): number {
-  let count = 0
-  for (const { partition, logStartOffset, highWatermark } of partitions) {
-    const offset = before.get(partition)
-    if (offset === undefined) continue
-    if (offset > highWatermark) {
-      const message = `partition ${partition} of ${name} has no offset ${offset} yet: it ends at ${highWatermark}`
-      throw new StreamBusError('OFFSET_OUT_OF_RANGE', message, {
-        remedy: 'To delete all records, use --before latest.',
-      })
-    }
-    count += Math.max(0, offset - logStartOffset)
+function refuseBeyondEnd({ name, partitions }: TopicDescription, before: ReadonlyMap<number, number>): void {
+  for (const { partition, highWatermark } of partitions) {
+    const offset = before.get(partition) ?? 0
+    if (offset <= highWatermark) continue
+    const message = `partition ${partition} of ${name} has no offset ${offset} yet: it ends at ${highWatermark}`
+    throw new StreamBusError('OFFSET_OUT_OF_RANGE', message, { remedy: 'To delete all records, use --before latest.' })
   }
-  return count
 }
 
 async function deleteBefore(

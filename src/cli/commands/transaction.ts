@@ -6,7 +6,7 @@ import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { aliasOf, resolveAlias } from '#core/base/text/name-alias.js'
 import { spanText } from '#core/base/text/quantities.js'
 import type { UnfinishedTransaction } from '#src/client/index.js'
-import { canAsk, confirm } from '../confirm.js'
+import { confirm } from '../confirm.js'
 import type { Invocation } from '../environment.js'
 import { printJson, printOutcome, printTable, printStderr } from '../output.js'
 import { abortCommand, ageOf, heldText, nameOf } from '../transaction-texts.js'
@@ -66,7 +66,7 @@ export async function abortTransaction(
       })
     }
     const what = `the transaction of ${nameOf(found)}`
-    if (!yes && canAsk()) await confirm(`Abort ${what}, open for ${ageOf(found)}? Its records are dropped.`)
+    if (!yes) await confirm(`abort ${what}, open for ${ageOf(found)}`, 'Its records are dropped.')
     await client
       .admin()
       .abortTransaction(found)

@@ -13,7 +13,7 @@ import { readPassword } from '../access/read-password.js'
 import { describeRows } from '#src/client/row-requests.js'
 import { changeRows } from '../access/row-requests.js'
 import { quoted } from '../command-line.js'
-import { canAsk, confirm } from '../confirm.js'
+import { confirm } from '../confirm.js'
 import type { Invocation } from '../environment.js'
 import { countOf, printFacts, printJson, printLine, printOutcome, printStderr, printTable } from '../output.js'
 import { withClient } from '../with-client.js'
@@ -78,8 +78,7 @@ export function deletePassword(invocation: Invocation, name: string): Promise<vo
 export function deleteUser(invocation: Invocation, name: string, { yes }: { readonly yes?: boolean }): Promise<void> {
   return withClient(invocation, async (client) => {
     const user = await userNamed(client, name)
-    const question = `Delete user ${name} with ${countOf(user.tokens.length, 'token')}? ${deletionWarning(user) ?? ''}`
-    if (!yes && canAsk()) await confirm(question.trim())
+    if (!yes) await confirm(`delete user ${name} with ${countOf(user.tokens.length, 'token')}`, deletionWarning(user))
     const result = await changeRows(client, [{ table: 'users', action: 'delete', row: { name } }], invocation)
     report(invocation, name, result, `deleted user ${name}`)
   })

@@ -4,6 +4,7 @@
  */
 import { type LagSentence, lagSentence, type LagTrack, plainWords } from '#core/client/lag-track.js'
 import { missingText } from '#core/client/missing-partitions.js'
+import { upTo } from '#core/client/record-total.js'
 import { memberTag } from '#core/client/member-tag.js'
 import { aliasOf } from '#core/base/text/name-alias.js'
 import type { GroupDescription, GroupMemberDescription, GroupPartitionDescription } from '#src/client/index.js'
@@ -95,7 +96,8 @@ function remedyLines(group: string, stopped: GroupPartitionDescription, typed: s
   const { topic, partition, committedOffset, logStartOffset } = stopped
   const deletedCount = logStartOffset - committedOffset
   if (deletedCount > 0) {
-    const records = deletedCount === 1 ? 'That record has' : `${countText(deletedCount)} records from there on have`
+    const records =
+      deletedCount === 1 ? 'That record has' : `Up to ${countText(deletedCount)} records from there on have`
     return [
       `  ${records} been deleted in the meantime.`,
       `  Restart the consumers: they continue at offset ${logStartOffset}.`,
@@ -117,9 +119,9 @@ export function behindText(lagMs: number | undefined, lagRecords: number | undef
 }
 
 /** A negative count stands for a partition that can't be reached. */
-export function recordsText(lagRecords: number | undefined): string {
+export function recordsText(lagRecords: number | undefined, isExact?: boolean): string {
   if (lagRecords === undefined) return '-'
-  return lagRecords < 0 ? '?' : countText(lagRecords)
+  return lagRecords < 0 ? '?' : upTo(lagRecords, isExact) + countText(lagRecords)
 }
 
 /** Right-aligns texts, as the table does with numbers. */
@@ -139,7 +141,7 @@ function partitionTable({ members, partitions }: GroupDescription, look: GroupRe
   )
   const records = toTheRight(
     'RECORDS',
-    shown.map(({ lagRecords }) => recordsText(lagRecords)),
+    shown.map(({ lagRecords, isExact }) => recordsText(lagRecords, isExact)),
   )
   const rows = shown.map((one, index): Cell[] => [
     behind[index]!,

@@ -40,6 +40,8 @@ export interface GroupRow extends GroupInfo {
   /** Undefined if the broker has not sampled this group yet. */
   readonly lagRecords: number | undefined
   readonly lagMs: number | undefined
+  /** Otherwise `lagRecords` is an upper bound. */
+  readonly isExact?: boolean | undefined
   /** Only if some can't be reached. The lag is then -1. */
   readonly missingPartitions?: readonly TopicPartition[]
 }
@@ -57,8 +59,8 @@ export async function groupRows(client: Client, prefix: string): Promise<GroupRo
     const worst = await worstGroups(client, { prefix, limit: maxWorst })
     const known = new Map(worst.map((one) => [one.group, one]))
     for (const info of groups) {
-      const { lagRecords, lagMs } = known.get(info.group) ?? {}
-      rows.push({ ...info, lagRecords, lagMs })
+      const { lagRecords, lagMs, isExact } = known.get(info.group) ?? {}
+      rows.push({ ...info, lagRecords, lagMs, isExact })
     }
   } else {
     for (let at = 0; at < groups.length; at += maxAtOnce) {

@@ -8,7 +8,6 @@ import { type CliEnvironment, invocationOf } from '../environment.js'
 import { type BrokerOptions, overridesOf } from '../plain-arguments.js'
 import { examples } from './examples.js'
 import type { GlobalOptions } from './global-options.js'
-import { needlessYes } from './yes-option.js'
 
 export function addBroker(program: Command, environment: CliEnvironment): void {
   const broker = program
@@ -47,7 +46,7 @@ export function addBroker(program: Command, environment: CliEnvironment): void {
     .description('change settings of one broker until it restarts, or of the cluster')
     .option('--cluster', 'change all brokers, also after restarts')
     .option('--unset <KEY>', 'undo an earlier change; may be repeated', collectNames, [])
-    .option(...needlessYes)
+    .option('-y, --yes', "don't ask if the change deletes backups")
     .action(async (changes, options, command) => {
       const { setBrokerConfig } = await import('../commands/broker-config.js')
       await setBrokerConfig(invocationOf(command, environment), changes, options)
@@ -57,7 +56,7 @@ export function addBroker(program: Command, environment: CliEnvironment): void {
     .argument('<KEY...>', 'the settings')
     .description('undo `broker config set`')
     .option('--cluster', "delete the cluster's value, so that each broker uses its own")
-    .option(...needlessYes)
+    .option('-y, --yes', "don't ask if the change deletes backups")
     .action(async (keys, options, command) => {
       const { setBrokerConfig } = await import('../commands/broker-config.js')
       await setBrokerConfig(invocationOf(command, environment), {}, { ...options, unset: keys })

@@ -6,7 +6,6 @@ import { type Command, InvalidArgumentError, Option } from 'commander'
 import { asCount, asPort, collectList } from '../arguments.js'
 import { type CliEnvironment, invocationOf } from '../environment.js'
 import { examples } from './examples.js'
-import { needlessYes } from './yes-option.js'
 
 function asGroup(text: string): string {
   if (/^[a-z\d-]{1,40}$/i.test(text)) return text
@@ -30,7 +29,7 @@ export function addConnect(program: Command, environment: CliEnvironment): void 
       new Option('--delete <NAME>', 'delete a connector with its position and slot, and exit').conflicts('port'),
     )
     .option('--force', "with --delete: also if the slot can't be dropped")
-    .option(...needlessYes)
+    .option('-y, --yes', "with --delete: don't ask for confirmation")
     .action(async (options, command) => {
       const { runConnect } = await import('../commands/connect.js')
       await runConnect(invocationOf(command, environment), options)

@@ -72,12 +72,13 @@ function addAlter(topic: Command, environment: CliEnvironment): void {
     .option('-p, --partitions <N>', 'add partitions until the topic has N', asCount)
     .option(...configs, collectEntries)
     .option('--unset <NAME>', 'reset an entry to its default; may be repeated', collectNames)
+    .option('-y, --yes', "don't ask if the change deletes records")
     .action(async (name, options, command) => {
       const { alterTopic } = await import('../commands/topic.js')
       await alterTopic(invocationOf(command, environment), name, options)
     })
   examples(alter, environment, [
-    ['topic alter orders --config retention.ms=1h', 'keep records for an hour'],
+    ['topic alter orders --config retention.ms=1h', 'keep records for an hour; asks if older ones go'],
     ['topic alter orders --unset retention.ms'],
     ['topic alter orders --partitions 12'],
   ])

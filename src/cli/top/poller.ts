@@ -12,7 +12,7 @@ import { worstGroups } from '../groups/group-requests.js'
 import { BrokerModel, type BrokerView } from './broker-model.js'
 import { ClusterModel, type ClusterView } from './cluster-model.js'
 import { clusterOf, readStatus, type StatusSample } from './status-sample.js'
-import { TopicModel, type TopicView } from './topic-model.js'
+import { type CountedTopic, TopicModel, type TopicView } from './topic-model.js'
 
 /** Topics are described once a second, and listed every five seconds. */
 const topicIntervalMs = 1000
@@ -116,12 +116,13 @@ export class Poller {
       const topics = await admin.listTopics({ signal })
       this.topics.setNames(topics.map(({ name, partitions }) => ({ name, partitionCount: partitions.length })))
     }
+    const describe = async (name: string): Promise<CountedTopic> => {
+      const options = this.patience(signal)
+      const [topic, count] = await Promise.all([admin.describeTopic(name, options), admin.countRecords(name, options)])
+      return { ...count, ...topic }
+    }
     const descriptions = await Promise.all(
-      this.topics
-        .nextNames()
-        .map((name) =>
-          admin.describeTopic(name, this.patience(signal)).catch((error: unknown) => this.withoutTopic(name, error)),
-        ),
+      this.topics.nextNames().map((name) => describe(name).catch((error: unknown) => this.withoutTopic(name, error))),
     )
     const nowMs = performance.now()
     const status = await this.status(signal)

@@ -36,7 +36,7 @@ export function topDocument({ broker, cluster, topics, groups }: TopView, server
       recordsPerSecond: rounded(shard.recordsPerSecond),
     })),
     topics: topics.map((topic) => ({ ...topic, recordsPerSecond: rounded(topic.recordsPerSecond) })),
-    groups: groups.map(({ group, lagRecords, lagMs }) => ({ group, lagRecords, lagMs })),
+    groups: groups.map(({ group, lagRecords, lagMs, isExact }) => ({ group, lagRecords, lagMs, isExact })),
     accounts: status.accounts,
     ...(cluster && { cluster: clusterPart(cluster) }),
   }

@@ -2,6 +2,7 @@
  * The parts of what `top` shows, as lines: the broker, its shards, its topics, the help.
  * Runs on: main. Touches: nothing.
  */
+import { upTo } from '#core/client/record-total.js'
 import type { GroupLagSummary } from '#core/wire/protocol/codecs.generated.js'
 import { aliasOf } from '#core/base/text/name-alias.js'
 import { behindText } from '../groups/group-lines.js'
@@ -156,14 +157,20 @@ export function groupLines(groups: readonly GroupLagSummary[], renderOptions: Re
   if (groups.length === 0) return []
   const nameColumns = nameColumnsOf(renderOptions)
   const head = new Line(renderOptions.columns).left('GROUP', nameColumns).right('BEHIND', 12).right('RECORDS', 15)
-  const rows = groups.map(({ group, lagMs, lagRecords }) =>
+  const rows = groups.map(({ group, lagMs, lagRecords, isExact }) =>
     new Line(renderOptions.columns)
       .left(printable(aliasOf(group)), nameColumns)
       .right(behindText(lagMs, lagRecords), 12)
-      .right(countText(lagRecords), 15)
+      .right(boundText(lagRecords, isExact, 15), 15)
       .toString(),
   )
   return [renderOptions.colours.dim(head.toString()), ...rows, '']
+}
+
+/** A long number is rounded to make room for the words. */
+function boundText(count: number, isExact: boolean, columns: number): string {
+  const words = upTo(count, isExact)
+  return words + (words === '' || words.length + countText(count).length <= columns ? countText(count) : countOf(count))
 }
 
 interface TopicColumn {
@@ -180,7 +187,7 @@ const topicColumns: readonly TopicColumn[] = [
     head: 'RECORDS',
     columns: 13,
     sort: 'records',
-    text: ({ records }) => (Number.isNaN(records) ? '-' : countText(records)),
+    text: ({ records, isExact }) => (records >= 0 ? boundText(records, isExact, 13) : '-'),
   },
   { head: 'SIZE', columns: 8, sort: 'size', text: ({ sizeBytes }) => sizeOf(sizeBytes) },
   { head: 'SUBS', columns: 4, text: ({ subscriptions }) => countOf(subscriptions) },
@@ -251,7 +258,7 @@ export function helpLines(renderOptions: RenderOptions): string[] {
     fact('main thread', 'share of time it was busy, and how late its timers fired'),
     fact('BUSY', 'share of time the shard was working'),
     fact('SETTLE LAG', 'bytes that are safe in the journal, but not in segments yet'),
-    fact('SUBS, LAG', 'subscriptions, and how many records the slowest is behind'),
+    fact('SUBS, LAG', 'subscriptions, and how many offsets the slowest is behind'),
     fact('GROUP', 'the consumer groups that are furthest behind, if any are'),
     '',
     fact('q, Ctrl-C', 'quit'),

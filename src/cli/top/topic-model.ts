@@ -12,6 +12,8 @@ export interface TopicView {
   readonly recordsPerSecond: number
   /** The number of readable records. */
   readonly records: number
+  /** Otherwise `records` is an upper bound. */
+  readonly isExact: boolean
   readonly sizeBytes: number
   readonly subscriptions: number
   /**
@@ -20,6 +22,8 @@ export interface TopicView {
    */
   readonly lag: number
 }
+
+export type CountedTopic = TopicDescription & Pick<TopicView, 'records' | 'isExact'>
 
 /** Limits per second, so that monitoring doesn't keep a broker with many topics busy. */
 const maxTopicsAtOnce = 16
@@ -64,13 +68,12 @@ export class TopicModel {
   }
 
   /** `status` must be newer than the description, so that no subscription is wrongly ahead of its watermark. */
-  add({ name, partitions }: TopicDescription, { subscribed }: StatusSample, nowMs: number): void {
+  add({ name, partitions, records, isExact }: CountedTopic, { subscribed }: StatusSample, nowMs: number): void {
     const known = this.known.get(name)
     if (known === undefined) return
-    let [watermark, records, sizeBytes, subscriptions, lag] = [0, 0, 0, 0, Number.NaN]
+    let [watermark, sizeBytes, subscriptions, lag] = [0, 0, 0, Number.NaN]
     for (const partition of partitions) {
       watermark += partition.highWatermark
-      records += partition.highWatermark - partition.logStartOffset
       sizeBytes += partition.sizeBytes
       const reader = subscribed?.get(partition.partitionId)
       if (reader === undefined) continue
@@ -85,6 +88,7 @@ export class TopicModel {
       partitions: partitions.length,
       recordsPerSecond,
       records,
+      isExact,
       sizeBytes,
       subscriptions: subscribed === undefined ? Number.NaN : subscriptions,
       lag,
@@ -96,7 +100,14 @@ export class TopicModel {
     const known = this.known.get(name)
     if (known === undefined) return
     const [partitions, unknown] = [known.partitionCount, Number.NaN]
-    const before = known.view ?? { name, partitions, records: unknown, sizeBytes: unknown, subscriptions: unknown }
+    const before = known.view ?? {
+      name,
+      partitions,
+      records: unknown,
+      isExact: true,
+      sizeBytes: unknown,
+      subscriptions: unknown,
+    }
     known.view = { ...before, recordsPerSecond: unknown, lag: unknown }
   }
 

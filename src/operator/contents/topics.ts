@@ -3,16 +3,20 @@
  * Runs on: the operator. Touches: the API server, the brokers.
  */
 import { effectiveTopicConfig, plainTopicEntries, validateTopicConfig } from '#core/base/config/topic-config.js'
+import { totalText } from '#core/client/record-total.js'
 import type { TopicInfo } from '#core/wire/protocol/codecs.generated.js'
 import type { Client } from '#src/client/index.js'
+import { lossOfConfig } from '#src/client/losses.js'
 import { manage } from '#src/client/manage-requests.js'
 import type { BrokerView } from '../cluster/observation.js'
 import type { Kubernetes } from '../kubernetes.js'
-import { conditionIn, type Context } from '../reporter.js'
+import { conditionIn, type Context, type Notice } from '../reporter.js'
 import { type Texts, textsOf, type Topic } from '../resources.js'
 import { nameInCluster } from './owners.js'
 
 const finalizer = 'streambus.io/delete-topic'
+/** Its value names the settings that may delete records, so it approves no later change. */
+const approval = 'streambus.io/delete-records'
 
 export async function syncTopic(context: Context, client: Client, topic: Topic): Promise<void> {
   const { kubernetes, reporter } = context
@@ -40,7 +44,8 @@ export async function syncTopic(context: Context, client: Client, topic: Topic):
     const message = isWarning ? `The topic ${name} was gone, and is created empty.` : `Created the topic ${name}.`
     await reporter.announce(topic, { reason: 'Created', message, isWarning })
   } else {
-    await configure(kubernetes, client, topic, configs)
+    const refusal = await configure(kubernetes, client, topic, configs)
+    if (refusal !== undefined) return reporter.setReadiness(topic, refusal)
     await reshape(client, topic, found)
   }
 
@@ -64,7 +69,13 @@ function isInForce(topic: Topic): boolean {
   return ready?.observedGeneration === topic.metadata.generation && ['Ready', 'MovingCopies'].includes(ready.reason)
 }
 
-async function configure(kubernetes: Kubernetes, client: Client, topic: Topic, configs: Texts): Promise<void> {
+/** Returns why it has changed nothing, if the change needs an approval. */
+async function configure(
+  kubernetes: Kubernetes,
+  client: Client,
+  topic: Topic,
+  configs: Texts,
+): Promise<Notice | undefined> {
   const name = nameInCluster(topic)
   const keys = Object.keys(configs)
   const actual = keys.length === 0 ? {} : (await client.admin().describeTopic(name)).configs
@@ -73,10 +84,17 @@ async function configure(kubernetes: Kubernetes, client: Client, topic: Topic, c
   const differs = (key: string): boolean => (key in effective ? actual[key] !== effective[key] : !isInForce(topic))
   const removed = (topic.status?.settings ?? []).filter((key) => !keys.includes(key) && key !== 'kind')
   const changes = [...keys.filter(differs), ...removed].map((key) => [key, configs[key] ?? null])
-  if (changes.length === 0) return
+  if (changes.length === 0) return undefined
+  const loss = await lossOfConfig(client, name, Object.fromEntries(changes))
+  if (loss !== undefined && topic.metadata.annotations?.[approval] !== loss.causes) {
+    const what = `spec.config is not applied, because ${loss.causes} would delete ${totalText(loss)}.`
+    const message = `${what} To go ahead, add the annotation ${approval}: "${loss.causes}".`
+    return { reason: 'WouldDeleteRecords', message, isWarning: true }
+  }
   await client.admin().alterTopicConfig(name, Object.fromEntries(changes))
   // Keys are noted only now. Taking back a change that was refused must not reset a retention.
   await kubernetes.patchStatus(topic, { settings: keys })
+  return undefined
 }
 
 async function reshape(client: Client, topic: Topic, info: TopicInfo): Promise<void> {

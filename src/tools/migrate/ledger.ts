@@ -4,7 +4,7 @@
  *
  * The ledger doesn't record how far a partition is copied. The end of the target's log shows that, and can't be stale.
  */
-import { migrationLimits } from '#core/base/config/migration-limits.js'
+import { ledgerTopic, migrationLimits } from '#core/base/config/migration-limits.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'
 import { RecordReader } from '#core/storage/log/record-batch.js'
@@ -16,8 +16,6 @@ import { LogReader } from './log-reader.js'
 import { OffsetMap } from './offset-map.js'
 import { decompress } from './records.js'
 import { groupedBy, OneAtATime, slicesOf } from './tasks.js'
-
-export const ledgerTopic = '_streambus_migration'
 
 /** Written when a topic's copy begins, and again when its settings change. */
 export interface TopicNote {

@@ -13,6 +13,7 @@
  * | there         | anything else                            | blocked                                 |
  * | gone, or new  | a copy that is not finished              | blocked                                 |
  */
+import { ledgerTopic } from '#core/base/config/migration-limits.js'
 import { holdsStreams } from '#core/base/config/topic-kind.js'
 import type { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { zeroUuid } from '#core/wire/kafka/kafka-wire.js'
@@ -21,7 +22,7 @@ import { expected, failure, orThrow, type Outcome, retriableFailure, startOver }
 import { type DescribedSetting, describeSettings, type Settings } from './kafka/admin.js'
 import type { KafkaCluster, Place, TopicView } from './kafka/cluster.js'
 import { boundsOf } from './kafka/partitions.js'
-import { type Entry, keyOf, Ledger, ledgerTopic } from './ledger.js'
+import { type Entry, keyOf, Ledger } from './ledger.js'
 import { isChosen, type Route } from './route.js'
 import { type Carried, carriedSettings, tombstoneMsOf } from './settings.js'
 import { groupedBy, inParallel } from './tasks.js'

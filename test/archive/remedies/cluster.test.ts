@@ -90,7 +90,9 @@ describe('the remedies of a cluster', () => {
     await loseBroker()
     await cluster.replaceDisk(2)
     await cluster.ready()
-    const recovered = await follow('To accept the loss', await type(one, 'cluster recover-set', 2), { adding: '--yes' })
+    const recovered = await follow('To give up the other copies', await type(one, 'cluster recover-set', 2), {
+      adding: '--yes',
+    })
     await until(async () => (await run(`--server ${addressOf(one)} cluster status`)).exitCode === 0)
     await follow('see what follows', recovered)
     await write('saved', 100, 3)

@@ -34,7 +34,7 @@ for (const size of [1, 3]) {
     it('is undone with records, settings and offsets', async () => {
       await filled(one, 'bills', 20, { 'retention.ms': '-1' })
       await one.admin.resetOffsets('books', 7, { topic: 'bills' })
-      const { text } = await follow('back from the backup:', await type(one, 'topic delete bills'))
+      const { text } = await follow('back from the backup:', await type(one, 'topic delete bills --yes'))
       expect(text)
         .to.match(/restored topic bills from point .*, with 20 records\n(restoring: .*\n)*$/)
         .and.include('No setting changes.')

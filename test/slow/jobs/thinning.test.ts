@@ -6,7 +6,7 @@ import { expect } from 'chai'
 import { gzipSync } from 'node:zlib'
 import { errorTable } from '#core/base/errors/error-table.js'
 import { type BatchOptions, RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'
-import { timeOfUnread } from '#workers/shard/time-of-unread.js'
+import { timeOfUnread } from '#workers/shard/counts/time-of-unread.js'
 import { PowerCut } from '../../../bench/support/memory-disk.js'
 import { CompactingTopic, minuteMs } from '../../support/compacting-topic.js'
 
@@ -65,7 +65,10 @@ describe('a topic with delays', () => {
     const topic = new DelayTopic()
     const { nowMs } = topic.broker
     for (const minutes of [0, 10]) topic.add([minutes])
-    expect([0, 1].map((offset) => timeOfUnread(topic.partition, offset, topic.broker.nowMs))).to.deep.equal([nowMs, -1])
+    expect([0, 1].map((offset) => timeOfUnread(topic.partition, offset, topic.broker.nowMs).timeMs)).to.deep.equal([
+      nowMs,
+      -1,
+    ])
   })
 
   it('keeps each job for retention.ms after it is due, and no others because of it', () => {

@@ -51,7 +51,7 @@ const messages: readonly Row[] = [
   ['list topic', 'ListTopics DescribeCopies'],
   [
     'describe topic',
-    'Metadata DescribeTopic PartialDescribeTopic ListOffsets GetTopicHistory ListPartitions LocateTopic',
+    'Metadata DescribeTopic PartialDescribeTopic ListOffsets GetTopicHistory ListPartitions LocateTopic CountRecords',
   ],
   ['read topic', 'Fetch Subscribe SubscribeFiltered SubscribeDecoded GetKey ListKeys'],
   ['write topic', 'Produce PutKey KeepDeadLetters'],
@@ -60,7 +60,7 @@ const messages: readonly Row[] = [
   [remove, 'DeleteTopic', { name: gone, topic: gone }],
   ['delete topic', 'DeleteRecords'],
   ['alter topic', 'AddPartitions'],
-  ['alterConfigs topic', 'AlterTopicConfig'],
+  ['alterConfigs topic', 'AlterTopicConfig PreviewTopicConfig'],
   ['list group', 'ListGroups GroupLags'],
   ['describe group', 'FetchOffsets DescribeGroup GroupLag PartialGroupLag GetGroupHistory'],
   ['read group', 'SyncGroup GroupHeartbeat LeaveGroup ReportFlow'],

@@ -133,11 +133,11 @@ describe('the commands of the archive', () => {
   })
 
   it('topic delete mentions undelete only with backups', async () => {
-    const { stdout, stderr } = await fake.run('topic delete orders')
+    const { stdout, stderr } = await fake.run('topic delete orders --yes')
     expect([stdout, stderr.endsWith('topic undelete orders\n')]).to.deep.equal(['deleted topic orders\n', true])
     fake.statuses = []
     fake.broker.addTopic('orders')
-    expect(await fake.run('topic delete orders')).to.include({ code: 0, stderr: '' })
+    expect(await fake.run('topic delete orders --yes')).to.include({ code: 0, stderr: '' })
   })
 
   it('region switch waits until the other region is the primary of the same term', async () => {

@@ -73,7 +73,7 @@ describe('command line', () => {
     const again = await run(['topic', 'create', 'my-topic'])
     expect(again.exitCode).to.equal(1)
     expect(again.stderr).to.match(/^error: topic "my-topic" exists\n {2}Choose another name/)
-    expect((await run(['topic', 'delete', 'my-topic'])).exitCode).to.equal(0)
+    expect((await run(['topic', 'delete', 'my-topic', '--yes'])).exitCode).to.equal(0)
     expect(broker.topics.size).to.equal(0)
   })
 

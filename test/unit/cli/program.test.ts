@@ -98,8 +98,8 @@ describe('commands that delete, revoke or reset something', () => {
     )
     const lacking = found.filter(([, { options }]) => !options.some(({ flags }) => flags === '-y, --yes'))
     expect(found).to.have.length.above(15)
-    // Benchmarks delete only their own topics, and `topic alter --unset` is a change like any other.
-    expect(lacking.map(([path]) => path).filter((path) => !/^bench |^topic alter$/.test(path))).to.deep.equal([])
+    // Benchmarks delete only their own topics.
+    expect(lacking.map(([path]) => path).filter((path) => !/^bench /.test(path))).to.deep.equal([])
   })
 })
 

@@ -51,7 +51,12 @@ describe("a group's reading of a topic", () => {
   const after = (offsets: number[], lagMs: number, memberId = 'm') =>
     offsets.reduce(
       (before, committedOffset, index) =>
-        readingOf([{ committedOffset, logStartOffset: 0, lagMs, memberId }], before, 10_000 * index),
+        readingOf(
+          [{ partition: 0, committedOffset, logStartOffset: 0, lagMs, memberId }],
+          committedOffset - (before?.offsets[0] ?? committedOffset),
+          before,
+          10_000 * index,
+        ),
       undefined,
     )
 

@@ -87,6 +87,21 @@ describe("the operator's topics and users", () => {
     expect((await client.admin().describeTopic('forever')).configs['retention.ms']).to.equal('-1')
   })
 
+  it('applies a setting that would delete records only with an annotation that names it', async () => {
+    const retentionOf = async () => (await client.admin().describeTopic('full')).configs['retention.ms']
+    await apply('Topic full', { config: { 'retention.ms': '30d' } })
+    await client.producer().send({ topic: 'full', value: 'v', timestampMs: Date.now() - 10 * 86_400_000 })
+    expect(await apply('Topic full', { config: { 'retention.ms': 30 } }))
+      .to.contain('retention.ms=30ms would delete up to 1 record')
+      .and.contain('streambus.io/delete-records: "retention.ms=30ms"')
+    expect(await apply('Topic full', {})).to.contain('retention.ms=7d would delete')
+    const annotations = { 'streambus.io/delete-records': 'retention.ms=3d' }
+    expect(await apply('Topic full', { config: { 'retention.ms': '3h' } }, { annotations })).to.contain('not applied')
+    expect(await retentionOf()).to.equal(String(30 * 86_400_000))
+    expect(await apply('Topic full', { config: { 'retention.ms': '3d' } })).to.equal('Ready')
+    expect(await retentionOf()).to.equal(String(3 * 86_400_000))
+  })
+
   it('deletes no topic that another resource manages, or that was recreated meanwhile', async () => {
     const spec = { topicName: 'twice', deletionPolicy: 'Delete' }
     await apply('Topic b', spec)

@@ -12,6 +12,7 @@ import { murmur2, partitionForKey } from '#core/storage/log/murmur2.js'
 import { RecordBatchView, RecordReader } from '#core/storage/log/record-batch.js'
 import { closeCodeRows } from '#core/wire/protocol/close-codes.js'
 import { codecs, readErrorBody, writeErrorBody } from '#core/wire/protocol/codecs.generated.js'
+import { protocolVersion } from '#core/wire/protocol/protocol-version.js'
 import { exampleMessages } from '#core/wire/protocol/example-messages.js'
 import { FrameWriter, MessageFlag, readFrame } from '#core/wire/protocol/frame.js'
 import { errorsOf, type FieldRow, messageRows, structRows } from '#core/wire/protocol/message-table.js'
@@ -99,6 +100,7 @@ describe('the protocol files', () => {
   it('have frames that the codecs write', () => {
     for (const { name, hex, messages } of frames) {
       const writer = new FrameWriter()
+      writer.body.protocolVersion = protocolVersion
       for (const one of messages) {
         codecOf(one).write(writer.begin(one.api, one.flags, one.correlationId), valuesOf(rowsOf(one), one.fields))
         writer.end()
@@ -118,6 +120,7 @@ describe('the protocol files', () => {
       let index = 0
       readFrame(bytesOf(hex), ({ api, flags, correlationId }, body) => {
         const one = messages[index++]!
+        body.protocolVersion = protocolVersion
         expect({ api, flags, correlationId }, name).to.include({ api: one.api, flags: one.flags })
         expect(correlationId).to.equal(one.correlationId)
         expect(codecOf(one).read(body), name).to.deep.equal(valuesOf(rowsOf(one), one.fields))

@@ -52,10 +52,11 @@ const described = objectOf(
     state: text("The group's state."),
     members: arrayOf({ type: 'object' }, 'The members, with their partitions.'),
     lagRecords: integer('The records that the group has yet to read.'),
+    isExact: flag('Otherwise `lagRecords` is an upper bound.'),
     lagMs: integer('The age of the oldest of them.'),
     missingPartitions,
   },
-  ['state', 'members', 'lagRecords', 'lagMs'],
+  ['state', 'members', 'lagRecords', 'isExact', 'lagMs'],
 )
 
 async function lagAsAsked(call: Call, group: string) {

@@ -62,6 +62,7 @@ const summary = {
   expired: integer('Jobs that the topic deleted before they were finished.'),
   oldest: { description: 'The job that has waited longest, with `topic`, `id` and `waitedMs`. Null: none waits.' },
   isEstimate: flag('`waiting` and `delayed` are right only in their sum.'),
+  isExact: flag('Otherwise `waiting` is an upper bound.'),
   problem: text("Why dead letters can't be stored or the topic can't be read. Empty if all is well."),
 }
 const description = objectOf({

@@ -56,7 +56,7 @@ class Broker {
   /** What a shard says of the partition in this slot. */
   show(partitionId: number, highWatermark: number, sizeBytes: number, appendedBytes = sizeBytes, oldestMs = -1): void {
     const figures = { logStartOffset: 0, highWatermark, sizeBytes, appendedBytes, oldestMs }
-    this.board.write(partitionId, partitionId, figures)
+    this.board.write(partitionId, partitionId, figures, { records: highWatermark, isExact: true, gaps: 0 })
   }
 
   ask(request: Partial<ListTopicsRequest> = {}, principal = admin): Promise<ListTopicsResponse> {

@@ -1,0 +1,37 @@
+/**
+ * Corrects a queue's number of waiting jobs. Its coordinator takes each offset that it hasn't read for a job.
+ * Runs on: front-end threads. Touches: the rings through proxies.
+ */
+import type { UnreadJobs } from '#core/coordinators/share/messages.js'
+import type { QueueDescription, QueueSummary } from '#core/wire/protocol/queue-documents.js'
+import type { BaseServices } from '../front-end-services.js'
+import { standingsOf } from '../shards/standings.js'
+
+/** If the shards take longer, the upper bound has to do. */
+const patienceMs = 500
+
+export async function withCountedJobs<Queue extends QueueSummary & Partial<Pick<QueueDescription, 'partitions'>>>(
+  services: BaseServices,
+  { unread = [], ...rest }: Queue & UnreadJobs,
+): Promise<Queue> {
+  const queue = rest as unknown as Queue
+  // A coordinator of 0.26 lacks the field.
+  let { waiting, isExact = false, partitions } = queue
+  if (unread.length === 0) return { ...queue, isExact }
+  const patience = new Promise<[]>((resolve) => services.context.loop.after(patienceMs, () => resolve([])))
+  const standings = await Promise.race([standingsOf(services, unread, { isPartial: true }), patience])
+  const image = services.context.cluster.image()
+  for (const [index, { partitionId, fromOffset, toOffset }] of unread.entries()) {
+    const count = standings[index]
+    isExact &&= count !== undefined && count.records >= 0 && count.isExact
+    const gaps = count === undefined || count.records < 0 ? 0 : toOffset - fromOffset - count.records
+    if (gaps === 0) continue
+    waiting -= gaps
+    const place = image.partitionById(partitionId)
+    partitions = partitions?.map((one) => {
+      const isHere = one.topic === place?.topic.name && one.partition === place.partition.partition
+      return isHere ? { ...one, waiting: one.waiting - gaps } : one
+    })
+  }
+  return { ...queue, waiting, isExact, ...(partitions && { partitions }) }
+}
