@@ -312,7 +312,7 @@ export const parts: readonly Part[] = [
       ...borrowed,
     ],
     suites: ['test/flow', 'test/connect', 'test/schemas', 'test/tracing'],
-    steps: {},
+    steps: { waiting: ['npm test -- test/connect/400-days.test.ts'] },
   },
   {
     name: 'one-sdk',
