@@ -110,6 +110,22 @@ export const differences: readonly Difference[] = [
     ],
   },
   {
+    subject: 'Expiry',
+    behaviour:
+      'Retention counts from the write, and waits for open transactions and share groups. Tombstones wait for groups. ' +
+      'Offsets stay, so `offsets.retention.minutes` reads as 100 years.',
+    reason: 'The [defaults](#safer-than-kafka) delete only what you meant to expire.',
+    lines: [/configs\[offsets\.retention\.minutes\]\.value: Kafka 10080, StreamBus 52560000$/],
+  },
+  {
+    subject: 'Adding partitions',
+    behaviour:
+      'CreatePartitions gets `INVALID_PARTITIONS` for a compacted topic that has records, ' +
+      'and while a queue has unfinished jobs of the topic to run in order by key.',
+    reason: "A key's new records would go to another partition than its old ones.",
+    lines: [/CreatePartitions \(compacted with records\) .*errorCode: Kafka NONE, StreamBus INVALID_PARTITIONS$/],
+  },
+  {
     subject: "StreamBus's own topic settings",
     behaviour:
       "Kafka's tools can set `flush`, `key.index` and the others, but see them as read-only settings of the broker " +

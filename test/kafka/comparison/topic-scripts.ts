@@ -77,6 +77,11 @@ export async function topics(player: Player): Promise<void> {
   await grow('by hand', { count: 5, assignments: [{ brokerIds: [1] }] })
   await player.ask('Metadata', 'grown', { topics: [named(name)] })
 
+  const table = await Topic.create(player, 'table', 1, { 'cleanup.policy': 'compact' })
+  await grow('compacted and empty', { name: table.name }, true)
+  await table.produce('a key')
+  await grow('compacted with records', { name: table.name })
+
   const doomed = await Topic.create(player, 'doomed')
   const byName = (title: string, ...topicNames: string[]) =>
     player.ask('DeleteTopics', title, { topicNames, topics: topicNames.map(named), timeoutMs })
