@@ -73,8 +73,8 @@ func TestFailoverSkipsOtherClustersAndWarnsOnce(t *testing.T) {
 }
 
 func TestLearnedAddressGetsNoTokenWithoutTLS(t *testing.T) {
-	own := &broker{address: address{hostPort: "localhost:1", loopback: true}}
-	remote := &broker{address: address{hostPort: "bus.example:1"}, learned: true}
+	own := &broker{hostPort: "localhost:1", loopback: true}
+	remote := &broker{hostPort: "bus.example:1", learned: true}
 	c := &connection{config: &config{}, brokers: brokerList{all: []*broker{own, remote}}}
 	c.brokers.current.Store(&visit{broker: remote})
 	equal(t, c.choose("").broker, remote)
