@@ -418,7 +418,7 @@ class Client:
         for topic in found:
             partitions = self.topics[topic['name']]
             partitions += [Partition() for _ in topic['partitions'][len(partitions):]]
-            for partition, row in zip(partitions, topic['partitions']):
+            for partition, row in zip(partitions, topic['partitions'], strict=False):
                 if partition.id != row['partitionId']:
                     partition.id, partition.producer = row['partitionId'], None
 

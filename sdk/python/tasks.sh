@@ -21,9 +21,9 @@ make_scratch() {
 }
 
 generate_in_scratch() {
-  install generator
+  install dev
   make_scratch
-  "$here/.cache/generator/bin/python" -m grpc_tools.protoc --proto_path="$here/../proto" \
+  "$python" -m grpc_tools.protoc --proto_path="$here/../proto" \
     --python_out="$scratch" --pyi_out="$scratch" streambus/v1/streambus.proto
 }
 
@@ -38,7 +38,6 @@ case ${1:-} in
     cp "$scratch"/streambus/v1/* "$here/src/streambus/_proto/"
     ;;
   check)
-    install dev
     generate_in_scratch
     cd "$here"
     diff --brief --exclude='__*' "$scratch/streambus/v1" src/streambus/_proto ||

@@ -5,21 +5,21 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 from os import PathLike
-from typing import Any, NamedTuple, TypeAlias
+from typing import Any, NamedTuple
 
-Data: TypeAlias = bytes | bytearray | memoryview | str
+type Data = bytes | bytearray | memoryview | str
 """Bytes, or text that is sent as UTF-8."""
 
-Headers: TypeAlias = Mapping[str, Data | None] | Iterable[tuple[str, Data | None]]
+type Headers = Mapping[str, Data | None] | Iterable[tuple[str, Data | None]]
 """A mapping, or pairs if a name occurs twice."""
 
-Start: TypeAlias = str | datetime | timedelta | Mapping[int, int]
+type Start = str | datetime | timedelta | Mapping[int, int]
 """A time with a zone, how long ago, the next offset of each partition, or text.
 
 The text is `earliest`, `latest`, `-15m`, `-10`, an ISO time or a resume token.
 """
 
-Pem: TypeAlias = str | PathLike[str] | bytes
+type Pem = str | PathLike[str] | bytes
 """The path of a PEM file, or its content as bytes."""
 
 

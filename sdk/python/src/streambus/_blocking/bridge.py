@@ -6,14 +6,9 @@ import os
 import threading
 from collections.abc import Callable, Coroutine
 from concurrent.futures import Future
-from typing import Any, Concatenate, Generic, ParamSpec, TypeVar
+from typing import Any, Concatenate
 
 from .._errors import usage
-
-Inner = TypeVar("Inner")
-Result = TypeVar("Result")
-Wrapped = TypeVar("Wrapped")
-Arguments = ParamSpec("Arguments")
 
 _lock = threading.Lock()
 _loop: asyncio.AbstractEventLoop | None = None
@@ -21,12 +16,12 @@ _thread: threading.Thread | None = None
 is_forked = False
 
 
-class Facade(Generic[Inner]):
+class Facade[Inner]:
     def __init__(self, inner: Inner) -> None:
         self._inner = inner
 
 
-def submit(coroutine: Coroutine[Any, Any, Result]) -> Future[Result]:
+def submit[Result](coroutine: Coroutine[Any, Any, Result]) -> Future[Result]:
     global _loop, _thread
     if not may_block():
         coroutine.close()
@@ -39,7 +34,7 @@ def submit(coroutine: Coroutine[Any, Any, Result]) -> Future[Result]:
     return asyncio.run_coroutine_threadsafe(coroutine, _loop)
 
 
-def wait(coroutine: Coroutine[Any, Any, Result]) -> Result:
+def wait[Result](coroutine: Coroutine[Any, Any, Result]) -> Result:
     future = submit(coroutine)
     try:
         return future.result()
@@ -48,7 +43,7 @@ def wait(coroutine: Coroutine[Any, Any, Result]) -> Result:
         future.cancel()
 
 
-def blocking(
+def blocking[Inner, **Arguments, Result](
     method: Callable[Concatenate[Inner, Arguments], Coroutine[Any, Any, Result]],
 ) -> Callable[Concatenate[Facade[Inner], Arguments], Result]:
     """Return the blocking form of an async method, with its signature and docstring."""
@@ -60,7 +55,7 @@ def blocking(
     return call
 
 
-def wrapping(
+def wrapping[Inner, **Arguments, Result, Wrapped](
     method: Callable[Concatenate[Inner, Arguments], Result], wrap: Callable[[Result], Wrapped]
 ) -> Callable[Concatenate[Facade[Inner], Arguments], Wrapped]:
     """Return the blocking form of a method that creates an object of streambus.aio."""

@@ -1,7 +1,7 @@
 """The blocking forms of readers, keys, streams and administration."""
 
 from collections.abc import Iterator
-from typing import Self, TypeVar
+from typing import Self
 
 from .. import aio
 from .._core.batches import DEFAULT_MAX_RECORDS
@@ -9,10 +9,8 @@ from .._core.convert import whole
 from .._types import Chunk, Entry
 from .bridge import Facade, blocking, wait, wrapping
 
-Item = TypeVar("Item")
 
-
-class Reader(Facade[aio.Reader[Item]]):
+class Reader[Item](Facade[aio.Reader[Item]]):
     """An iterator that reads only as fast as you take its items. With `with`, reading ends with the block."""
 
     def __init__(self, inner: aio.Reader[Item]) -> None:

@@ -3,7 +3,7 @@
 import inspect
 from collections import deque
 from collections.abc import Callable
-from typing import TYPE_CHECKING, NamedTuple, TypeAlias
+from typing import TYPE_CHECKING, NamedTuple
 
 from .._proto import streambus_pb2 as pb
 from .._types import TopicPartition
@@ -12,7 +12,7 @@ from .job import Job
 if TYPE_CHECKING:
     from .member import Member
 
-Hook: TypeAlias = Callable[[TopicPartition], object]
+type Hook = Callable[[TopicPartition], object]
 
 
 class Hooks(NamedTuple):
@@ -22,7 +22,7 @@ class Hooks(NamedTuple):
 
 
 class HookCall(Job):
-    def __init__(self, member: "Member", hook: Hook, partition: TopicPartition) -> None:
+    def __init__(self, member: Member, hook: Hook, partition: TopicPartition) -> None:
         super().__init__(member)
         self.partition = partition
         self._hook = hook

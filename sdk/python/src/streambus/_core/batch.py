@@ -56,7 +56,7 @@ class Batch:
     def is_doubtful(self, index: int, max_bytes: int, partition_count: int) -> bool:
         return self.sizes[index] > max_bytes or self.records[index].partition >= partition_count
 
-    def take(self, max_bytes: int, partition_count: int) -> "Append":
+    def take(self, max_bytes: int, partition_count: int) -> Append:
         """Return the next records that fit into an append, or one doubtful record."""
         start = self.taken
         if start == 0 and self.size_bytes <= max_bytes and self.highest_partition < partition_count:

@@ -6,7 +6,7 @@ import random
 from collections.abc import AsyncIterator, Iterable
 from contextlib import asynccontextmanager, suppress
 from time import monotonic
-from typing import Any, Generic, TypeVar, cast
+from typing import Any, cast
 
 from google.protobuf.message import Message
 from grpc import ChannelConnectivity, StatusCode
@@ -16,8 +16,6 @@ from .._errors import StreamBusError, UnavailableError, broken, closed, from_grp
 from .._proto import streambus_pb2 as pb
 from .connection import Connection
 from .health import check_health
-
-Response = TypeVar("Response", bound=Message)
 
 log = logging.getLogger("streambus")
 
@@ -30,10 +28,10 @@ _PATHS = {
 }
 
 
-class Duplex(Generic[Response]):
+class Duplex[Response: Message]:
     """A call that streams both ways. Only `receive` reports its failure."""
 
-    def __init__(self, call: "StreamStreamCall[Message, Response]") -> None:
+    def __init__(self, call: StreamStreamCall[Message, Response]) -> None:
         self._call = call
         self._outbox: asyncio.Queue[Message | None] = asyncio.Queue()
         self._drained = asyncio.Event()
@@ -138,7 +136,7 @@ class Retrier:
         remedy = "Check whether it took effect before you repeat it."
         return UnavailableError(StatusCode.DEADLINE_EXCEEDED, "REQUEST_TIMED_OUT", message, remedy)
 
-    async def unary(
+    async def unary[Response: Message](
         self, request: Message, response: type[Response], metadata: Iterable[tuple[str, str]], seconds: float
     ) -> Response:
         """Raise TimeoutError after `seconds`. The broker gets that limit too, and begins no write after it."""
@@ -151,11 +149,13 @@ class Retrier:
         self.note_progress()
         return answer
 
-    def stream(self, request: Message, response: type[Response]) -> "UnaryStreamCall[Message, Response]":
+    def stream[Response: Message](
+        self, request: Message, response: type[Response]
+    ) -> UnaryStreamCall[Message, Response]:
         call: UnaryStreamCall[Message, Response] = self._start("unary_stream", request, response)
         return call
 
-    def duplex(self, first: Message, response: type[Response]) -> Duplex[Response]:
+    def duplex[Response: Message](self, first: Message, response: type[Response]) -> Duplex[Response]:
         call: Duplex[Response] = Duplex(self._start("stream_stream", first, response))
         call.send(first)
         self._call = call
@@ -192,7 +192,7 @@ class Retrier:
         return is_refused and await self._connection.replace_token(token) and self.is_repeatable
 
 
-async def call(
+async def call[Response: Message](
     connection: Connection,
     request: Message,
     response: type[Response],

@@ -8,14 +8,13 @@ import ssl
 import textwrap
 from collections.abc import Awaitable, Callable
 from pathlib import Path
-from typing import TypeAlias
 
 import grpc
 
 from .._errors import UnauthenticatedError, usage
 from .._types import TLS, Pem
 
-TokenSource: TypeAlias = str | Callable[[], str | Awaitable[str]]
+type TokenSource = str | Callable[[], str | Awaitable[str]]
 
 
 async def read_token(source: TokenSource) -> str:

@@ -13,7 +13,7 @@ from .member import Member
 
 class _Held(NamedTuple):
     turn: Turn
-    records: Generator[Record, None, None]
+    records: Generator[Record]
     released: Future[None]
 
 

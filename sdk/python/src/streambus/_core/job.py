@@ -14,11 +14,11 @@ from .calls import is_cancelling
 if TYPE_CHECKING:
     from .member import Member
 
-current_job: ContextVar["Job | None"] = ContextVar("streambus_job", default=None)
+current_job: ContextVar[Job | None] = ContextVar("streambus_job", default=None)
 
 
 class Job:
-    def __init__(self, member: "Member") -> None:
+    def __init__(self, member: Member) -> None:
         self.member = member
         self.busy_since = time.monotonic()
         self.failure: BaseException | None = None

@@ -67,7 +67,7 @@ class Lease:
 class Turn(Job):
     """Up to 100 ms of one delivery, or one batch. A blocking handler changes threads only once for a turn."""
 
-    def __init__(self, member: "Member", lease: Lease) -> None:
+    def __init__(self, member: Member, lease: Lease) -> None:
         super().__init__(member)
         self.lease = lease
         self.delivery = lease.deliveries[0]
@@ -107,7 +107,7 @@ class Turn(Job):
                         await result
         self._pass_on_cancellation()
 
-    def iterate(self) -> Generator[Record, None, None]:
+    def iterate(self) -> Generator[Record]:
         """Yield the records to a plain loop. Asking for the next finishes the last."""
         if not self._tracer:
             yield from self._records()
@@ -152,7 +152,7 @@ class Turn(Job):
         yield [from_record(one, *lease.partition, attempt if one.offset == first_offset else 1) for one in records]
         self.finish_started()
 
-    def _records(self) -> Generator[Record, None, None]:
+    def _records(self) -> Generator[Record]:
         lease, records = self.lease, self.delivery.records
         first_offset, count = lease.grant.offset, len(records)
         topic, partition = lease.partition

@@ -3,7 +3,7 @@
 import asyncio
 import time
 from collections.abc import Awaitable, Callable, Coroutine, Iterator
-from typing import Any, Protocol, TypeAlias
+from typing import Any, Protocol
 from weakref import WeakSet
 
 from grpc import StatusCode
@@ -18,8 +18,8 @@ from .convert import MAX_INT32
 from .job import Job
 from .lease import Lease, Turn
 
-Work: TypeAlias = Callable[[Turn], Awaitable[None]]
-RunHook: TypeAlias = Callable[[HookCall], Awaitable[None]]
+type Work = Callable[[Turn], Awaitable[None]]
+type RunHook = Callable[[HookCall], Awaitable[None]]
 
 JOIN_SECONDS = 10.0
 LEAVE_SECONDS = 5.0

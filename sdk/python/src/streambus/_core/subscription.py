@@ -10,7 +10,7 @@ from .connection import Connection
 from .convert import from_record
 
 
-async def deliveries(connection: Connection, request: pb.SubscribeRequest) -> AsyncGenerator[list[Record], None]:
+async def deliveries(connection: Connection, request: pb.SubscribeRequest) -> AsyncGenerator[list[Record]]:
     """Yield an empty list when the start is fixed, and then the records of each delivery."""
     topic = request.topic
     retrier = Retrier(connection, f"The subscription to {topic}")

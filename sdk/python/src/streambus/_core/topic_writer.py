@@ -19,7 +19,7 @@ IDLE_SECONDS = 30.0
 
 
 class TopicWriter:
-    def __init__(self, owner: "Producer", topic: str) -> None:
+    def __init__(self, owner: Producer, topic: str) -> None:
         self.waiting: deque[Batch] = deque()
         self._owner = owner
         self._topic = topic

@@ -2,7 +2,6 @@
 
 import asyncio
 from collections.abc import Awaitable, Callable
-from typing import TypeAlias
 
 from .._errors import StreamBusError, UnavailableError
 from .calls import log
@@ -11,7 +10,7 @@ from .member import Member, Work
 from .producer import Producer
 from .transactor import Transactor
 
-Handle: TypeAlias = Callable[[Turn, Producer], Awaitable[None]]
+type Handle = Callable[[Turn, Producer], Awaitable[None]]
 
 
 def in_transactions(member: Member, transactor: Transactor, handle: Handle, thread: object = None) -> Work:

@@ -14,7 +14,7 @@ from .._errors import PermanentError, RetryAfterError, UnavailableError, usage
 from .._proto import streambus_pb2 as pb
 from .._types import Job
 from . import tracing
-from .calls import Response, call, log
+from .calls import call, log
 from .connection import Connection
 from .convert import from_job
 
@@ -26,10 +26,10 @@ _TAKE_WAIT_MS = 10_000
 _GRACE_MS = 5000
 _JOBS_PER_REQUEST = 1000
 
-Handle = Callable[[Job], Awaitable[BaseException | None]]
+type Handle = Callable[[Job], Awaitable[BaseException | None]]
 """Calls the handler, and returns what it has raised."""
 
-current_worker: ContextVar["Worker | None"] = ContextVar("streambus_worker", default=None)
+current_worker: ContextVar[Worker | None] = ContextVar("streambus_worker", default=None)
 
 
 class Worker:
@@ -118,7 +118,7 @@ class Worker:
         except Exception as error:
             self.stop(error)
 
-    async def _persist(self, request: Message, response: type[Response]) -> Response:
+    async def _persist[Response: Message](self, request: Message, response: type[Response]) -> Response:
         while True:
             with suppress(UnavailableError):
                 return await call(self._connection, request, response)

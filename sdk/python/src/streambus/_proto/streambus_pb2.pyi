@@ -2,7 +2,8 @@ from google.protobuf.internal import containers as _containers
 from google.protobuf.internal import enum_type_wrapper as _enum_type_wrapper
 from google.protobuf import descriptor as _descriptor
 from google.protobuf import message as _message
-from typing import ClassVar as _ClassVar, Iterable as _Iterable, Mapping as _Mapping, Optional as _Optional, Union as _Union
+from collections.abc import Iterable as _Iterable, Mapping as _Mapping
+from typing import ClassVar as _ClassVar, Optional as _Optional, Union as _Union
 
 DESCRIPTOR: _descriptor.FileDescriptor
 
@@ -83,7 +84,7 @@ class ProduceRequest(_message.Message):
         producer: str
         marks: _containers.ScalarMap[int, int]
         can_resend: bool
-        def __init__(self, topic: _Optional[str] = ..., producer: _Optional[str] = ..., marks: _Optional[_Mapping[int, int]] = ..., can_resend: bool = ...) -> None: ...
+        def __init__(self, topic: _Optional[str] = ..., producer: _Optional[str] = ..., marks: _Optional[_Mapping[int, int]] = ..., can_resend: _Optional[bool] = ...) -> None: ...
     class Append(_message.Message):
         __slots__ = ("number", "partition_count", "records", "skips")
         NUMBER_FIELD_NUMBER: _ClassVar[int]
@@ -195,7 +196,7 @@ class SubscribeRequest(_message.Message):
     filter: str
     until_end: bool
     ends: _containers.ScalarMap[int, int]
-    def __init__(self, topic: _Optional[str] = ..., start: _Optional[_Union[Start, _Mapping]] = ..., partitions: _Optional[_Iterable[int]] = ..., filter: _Optional[str] = ..., until_end: bool = ..., ends: _Optional[_Mapping[int, int]] = ...) -> None: ...
+    def __init__(self, topic: _Optional[str] = ..., start: _Optional[_Union[Start, _Mapping]] = ..., partitions: _Optional[_Iterable[int]] = ..., filter: _Optional[str] = ..., until_end: _Optional[bool] = ..., ends: _Optional[_Mapping[int, int]] = ...) -> None: ...
 
 class SubscribeResponse(_message.Message):
     __slots__ = ("started", "delivery", "ends")
@@ -291,7 +292,7 @@ class ConsumeRequest(_message.Message):
         offset: int
         reason: str
         permanent: bool
-        def __init__(self, lease: _Optional[int] = ..., offset: _Optional[int] = ..., reason: _Optional[str] = ..., permanent: bool = ...) -> None: ...
+        def __init__(self, lease: _Optional[int] = ..., offset: _Optional[int] = ..., reason: _Optional[str] = ..., permanent: _Optional[bool] = ...) -> None: ...
     class Release(_message.Message):
         __slots__ = ("lease", "next_offset")
         LEASE_FIELD_NUMBER: _ClassVar[int]
@@ -352,14 +353,14 @@ class ConsumeResponse(_message.Message):
         offset: int
         attempt: int
         ends_at_once: bool
-        def __init__(self, id: _Optional[int] = ..., topic: _Optional[str] = ..., topic_id: _Optional[str] = ..., partition: _Optional[int] = ..., offset: _Optional[int] = ..., attempt: _Optional[int] = ..., ends_at_once: bool = ...) -> None: ...
+        def __init__(self, id: _Optional[int] = ..., topic: _Optional[str] = ..., topic_id: _Optional[str] = ..., partition: _Optional[int] = ..., offset: _Optional[int] = ..., attempt: _Optional[int] = ..., ends_at_once: _Optional[bool] = ...) -> None: ...
     class Revoke(_message.Message):
         __slots__ = ("lease", "keeps_partition")
         LEASE_FIELD_NUMBER: _ClassVar[int]
         KEEPS_PARTITION_FIELD_NUMBER: _ClassVar[int]
         lease: int
         keeps_partition: bool
-        def __init__(self, lease: _Optional[int] = ..., keeps_partition: bool = ...) -> None: ...
+        def __init__(self, lease: _Optional[int] = ..., keeps_partition: _Optional[bool] = ...) -> None: ...
     class Assignment(_message.Message):
         __slots__ = ("partitions",)
         class Partition(_message.Message):
@@ -427,7 +428,7 @@ class EndTransactionRequest(_message.Message):
     transactional_id: str
     producer: str
     commit: bool
-    def __init__(self, transactional_id: _Optional[str] = ..., producer: _Optional[str] = ..., commit: bool = ...) -> None: ...
+    def __init__(self, transactional_id: _Optional[str] = ..., producer: _Optional[str] = ..., commit: _Optional[bool] = ...) -> None: ...
 
 class EndTransactionResponse(_message.Message):
     __slots__ = ("producer",)
@@ -459,7 +460,7 @@ class PutKeyRequest(_message.Message):
     record: Record
     if_offset: int
     if_exists: bool
-    def __init__(self, topic: _Optional[str] = ..., record: _Optional[_Union[Record, _Mapping]] = ..., if_offset: _Optional[int] = ..., if_exists: bool = ...) -> None: ...
+    def __init__(self, topic: _Optional[str] = ..., record: _Optional[_Union[Record, _Mapping]] = ..., if_offset: _Optional[int] = ..., if_exists: _Optional[bool] = ...) -> None: ...
 
 class PutKeyResponse(_message.Message):
     __slots__ = ("partition", "offset")
@@ -507,7 +508,7 @@ class StreamState(_message.Message):
     next_offset: str
     closed: bool
     lifetime: Lifetime
-    def __init__(self, content_type: _Optional[str] = ..., next_offset: _Optional[str] = ..., closed: bool = ..., lifetime: _Optional[_Union[Lifetime, _Mapping]] = ...) -> None: ...
+    def __init__(self, content_type: _Optional[str] = ..., next_offset: _Optional[str] = ..., closed: _Optional[bool] = ..., lifetime: _Optional[_Union[Lifetime, _Mapping]] = ...) -> None: ...
 
 class Lifetime(_message.Message):
     __slots__ = ("ttl_seconds", "expires_at_ms")
@@ -537,7 +538,7 @@ class CreateStreamResponse(_message.Message):
     EXISTED_FIELD_NUMBER: _ClassVar[int]
     state: StreamState
     existed: bool
-    def __init__(self, state: _Optional[_Union[StreamState, _Mapping]] = ..., existed: bool = ...) -> None: ...
+    def __init__(self, state: _Optional[_Union[StreamState, _Mapping]] = ..., existed: _Optional[bool] = ...) -> None: ...
 
 class AppendStreamRequest(_message.Message):
     __slots__ = ("name", "content_type", "body", "close", "writer")
@@ -560,7 +561,7 @@ class AppendStreamRequest(_message.Message):
     body: bytes
     close: bool
     writer: AppendStreamRequest.Writer
-    def __init__(self, name: _Optional[_Union[StreamName, _Mapping]] = ..., content_type: _Optional[str] = ..., body: _Optional[bytes] = ..., close: bool = ..., writer: _Optional[_Union[AppendStreamRequest.Writer, _Mapping]] = ...) -> None: ...
+    def __init__(self, name: _Optional[_Union[StreamName, _Mapping]] = ..., content_type: _Optional[str] = ..., body: _Optional[bytes] = ..., close: _Optional[bool] = ..., writer: _Optional[_Union[AppendStreamRequest.Writer, _Mapping]] = ...) -> None: ...
 
 class AppendStreamResponse(_message.Message):
     __slots__ = ("state", "duplicate")
@@ -568,7 +569,7 @@ class AppendStreamResponse(_message.Message):
     DUPLICATE_FIELD_NUMBER: _ClassVar[int]
     state: StreamState
     duplicate: bool
-    def __init__(self, state: _Optional[_Union[StreamState, _Mapping]] = ..., duplicate: bool = ...) -> None: ...
+    def __init__(self, state: _Optional[_Union[StreamState, _Mapping]] = ..., duplicate: _Optional[bool] = ...) -> None: ...
 
 class ReadStreamRequest(_message.Message):
     __slots__ = ("name", "offset", "live")
@@ -578,7 +579,7 @@ class ReadStreamRequest(_message.Message):
     name: StreamName
     offset: str
     live: bool
-    def __init__(self, name: _Optional[_Union[StreamName, _Mapping]] = ..., offset: _Optional[str] = ..., live: bool = ...) -> None: ...
+    def __init__(self, name: _Optional[_Union[StreamName, _Mapping]] = ..., offset: _Optional[str] = ..., live: _Optional[bool] = ...) -> None: ...
 
 class ReadStreamResponse(_message.Message):
     __slots__ = ("parts", "next_offset", "up_to_date", "closed")
@@ -590,7 +591,7 @@ class ReadStreamResponse(_message.Message):
     next_offset: str
     up_to_date: bool
     closed: bool
-    def __init__(self, parts: _Optional[_Iterable[bytes]] = ..., next_offset: _Optional[str] = ..., up_to_date: bool = ..., closed: bool = ...) -> None: ...
+    def __init__(self, parts: _Optional[_Iterable[bytes]] = ..., next_offset: _Optional[str] = ..., up_to_date: _Optional[bool] = ..., closed: _Optional[bool] = ...) -> None: ...
 
 class DescribeStreamRequest(_message.Message):
     __slots__ = ("name",)
@@ -633,7 +634,7 @@ class OpenQueueRequest(_message.Message):
     partitions: int
     worker: bool
     settings: _containers.ScalarMap[str, str]
-    def __init__(self, queue: _Optional[str] = ..., topic: _Optional[str] = ..., partitions: _Optional[int] = ..., worker: bool = ..., settings: _Optional[_Mapping[str, str]] = ...) -> None: ...
+    def __init__(self, queue: _Optional[str] = ..., topic: _Optional[str] = ..., partitions: _Optional[int] = ..., worker: _Optional[bool] = ..., settings: _Optional[_Mapping[str, str]] = ...) -> None: ...
 
 class OpenQueueResponse(_message.Message):
     __slots__ = ("settings", "max_delay_ms", "warning")
@@ -732,7 +733,7 @@ class SettleJobsRequest(_message.Message):
     worker: str
     settlements: _containers.RepeatedCompositeFieldContainer[Settlement]
     leave: bool
-    def __init__(self, queue: _Optional[str] = ..., topic: _Optional[str] = ..., worker: _Optional[str] = ..., settlements: _Optional[_Iterable[_Union[Settlement, _Mapping]]] = ..., leave: bool = ...) -> None: ...
+    def __init__(self, queue: _Optional[str] = ..., topic: _Optional[str] = ..., worker: _Optional[str] = ..., settlements: _Optional[_Iterable[_Union[Settlement, _Mapping]]] = ..., leave: _Optional[bool] = ...) -> None: ...
 
 class SettleJobsResponse(_message.Message):
     __slots__ = ("stale",)
@@ -822,7 +823,7 @@ class QueueSummary(_message.Message):
     oldest_waited_ms: int
     estimate: bool
     problem: str
-    def __init__(self, name: _Optional[str] = ..., topics: _Optional[_Iterable[str]] = ..., dead_letter_topic: _Optional[str] = ..., workers: _Optional[int] = ..., waiting: _Optional[int] = ..., delayed: _Optional[int] = ..., running: _Optional[int] = ..., retrying: _Optional[int] = ..., dying: _Optional[int] = ..., done: _Optional[int] = ..., dead: _Optional[int] = ..., dropped: _Optional[int] = ..., expired: _Optional[int] = ..., oldest_id: _Optional[str] = ..., oldest_waited_ms: _Optional[int] = ..., estimate: bool = ..., problem: _Optional[str] = ...) -> None: ...
+    def __init__(self, name: _Optional[str] = ..., topics: _Optional[_Iterable[str]] = ..., dead_letter_topic: _Optional[str] = ..., workers: _Optional[int] = ..., waiting: _Optional[int] = ..., delayed: _Optional[int] = ..., running: _Optional[int] = ..., retrying: _Optional[int] = ..., dying: _Optional[int] = ..., done: _Optional[int] = ..., dead: _Optional[int] = ..., dropped: _Optional[int] = ..., expired: _Optional[int] = ..., oldest_id: _Optional[str] = ..., oldest_waited_ms: _Optional[int] = ..., estimate: _Optional[bool] = ..., problem: _Optional[str] = ...) -> None: ...
 
 class DescribeQueueRequest(_message.Message):
     __slots__ = ("queue",)
@@ -882,7 +883,7 @@ class CreateTopicRequest(_message.Message):
     replication_factor: int
     configs: _containers.ScalarMap[str, str]
     if_not_exists: bool
-    def __init__(self, name: _Optional[str] = ..., partitions: _Optional[int] = ..., replication_factor: _Optional[int] = ..., configs: _Optional[_Mapping[str, str]] = ..., if_not_exists: bool = ...) -> None: ...
+    def __init__(self, name: _Optional[str] = ..., partitions: _Optional[int] = ..., replication_factor: _Optional[int] = ..., configs: _Optional[_Mapping[str, str]] = ..., if_not_exists: _Optional[bool] = ...) -> None: ...
 
 class CreateTopicResponse(_message.Message):
     __slots__ = ("topic_id",)
@@ -927,7 +928,7 @@ class DescribeTopicRequest(_message.Message):
     PARTIAL_FIELD_NUMBER: _ClassVar[int]
     name: str
     partial: bool
-    def __init__(self, name: _Optional[str] = ..., partial: bool = ...) -> None: ...
+    def __init__(self, name: _Optional[str] = ..., partial: _Optional[bool] = ...) -> None: ...
 
 class DescribeTopicResponse(_message.Message):
     __slots__ = ("topic_id", "configs", "partitions")
@@ -948,7 +949,7 @@ class DescribeTopicResponse(_message.Message):
         end_offset: int
         size_bytes: int
         missing: bool
-        def __init__(self, start_offset: _Optional[int] = ..., end_offset: _Optional[int] = ..., size_bytes: _Optional[int] = ..., missing: bool = ...) -> None: ...
+        def __init__(self, start_offset: _Optional[int] = ..., end_offset: _Optional[int] = ..., size_bytes: _Optional[int] = ..., missing: _Optional[bool] = ...) -> None: ...
     TOPIC_ID_FIELD_NUMBER: _ClassVar[int]
     CONFIGS_FIELD_NUMBER: _ClassVar[int]
     PARTITIONS_FIELD_NUMBER: _ClassVar[int]
@@ -995,7 +996,7 @@ class DescribeGroupRequest(_message.Message):
     PARTIAL_FIELD_NUMBER: _ClassVar[int]
     name: str
     partial: bool
-    def __init__(self, name: _Optional[str] = ..., partial: bool = ...) -> None: ...
+    def __init__(self, name: _Optional[str] = ..., partial: _Optional[bool] = ...) -> None: ...
 
 class DescribeGroupResponse(_message.Message):
     __slots__ = ("state", "member_ids", "partitions")
@@ -1017,7 +1018,7 @@ class DescribeGroupResponse(_message.Message):
         lag_ms: int
         stop_reason: str
         missing: bool
-        def __init__(self, topic: _Optional[str] = ..., partition: _Optional[int] = ..., member_id: _Optional[str] = ..., committed_offset: _Optional[int] = ..., lag_records: _Optional[int] = ..., lag_ms: _Optional[int] = ..., stop_reason: _Optional[str] = ..., missing: bool = ...) -> None: ...
+        def __init__(self, topic: _Optional[str] = ..., partition: _Optional[int] = ..., member_id: _Optional[str] = ..., committed_offset: _Optional[int] = ..., lag_records: _Optional[int] = ..., lag_ms: _Optional[int] = ..., stop_reason: _Optional[str] = ..., missing: _Optional[bool] = ...) -> None: ...
     STATE_FIELD_NUMBER: _ClassVar[int]
     MEMBER_IDS_FIELD_NUMBER: _ClassVar[int]
     PARTITIONS_FIELD_NUMBER: _ClassVar[int]
@@ -1036,7 +1037,7 @@ class ResetOffsetsRequest(_message.Message):
     topic: str
     to: Start
     dry_run: bool
-    def __init__(self, group: _Optional[str] = ..., topic: _Optional[str] = ..., to: _Optional[_Union[Start, _Mapping]] = ..., dry_run: bool = ...) -> None: ...
+    def __init__(self, group: _Optional[str] = ..., topic: _Optional[str] = ..., to: _Optional[_Union[Start, _Mapping]] = ..., dry_run: _Optional[bool] = ...) -> None: ...
 
 class ResetOffsetsResponse(_message.Message):
     __slots__ = ("offsets",)

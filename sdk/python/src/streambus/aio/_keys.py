@@ -66,7 +66,7 @@ class Keys:
         """Iterate over the latest record of each key with this prefix, in byte order."""
         return Reader(self._pages(pb.ListKeysRequest(topic=self._topic, prefix=to_bytes("prefix", prefix))))
 
-    async def _pages(self, request: pb.ListKeysRequest) -> AsyncGenerator[list[Entry], None]:
+    async def _pages(self, request: pb.ListKeysRequest) -> AsyncGenerator[list[Entry]]:
         while True:
             page = await call(self._connection, request, pb.ListKeysResponse)
             yield [from_entry(record) for record in page.records]

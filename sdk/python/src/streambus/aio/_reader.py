@@ -3,21 +3,19 @@
 import asyncio
 from collections import deque
 from collections.abc import AsyncGenerator, AsyncIterator
-from typing import Generic, Self, TypeVar
+from typing import Self
 
 from .._core.batches import DEFAULT_MAX_RECORDS
 from .._core.convert import whole
 
-Item = TypeVar("Item")
 
-
-class Reader(Generic[Item]):
+class Reader[Item]:
     """An async iterator that reads only as fast as you take its items. Cancelling a wait loses none.
 
     With `async with`, reading has begun when the block starts, and ends with the block.
     """
 
-    def __init__(self, pages: AsyncGenerator[list[Item], None]) -> None:
+    def __init__(self, pages: AsyncGenerator[list[Item]]) -> None:
         self._pages = pages
         self._items: deque[Item] = deque()
         self._fetching: asyncio.Task[None] | None = None
@@ -81,7 +79,7 @@ class Reader(Generic[Item]):
         self._fetching = None
 
 
-class _Batches(AsyncIterator[list[Item]]):
+class _Batches[Item](AsyncIterator[list[Item]]):
     """Unlike a generator, it survives a cancelled wait."""
 
     def __init__(self, reader: Reader[Item], max_records: int) -> None:

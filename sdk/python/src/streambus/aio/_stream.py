@@ -92,7 +92,7 @@ class Stream:
         self._writer.epoch += 1
         self._writer.sequence = 0
 
-    async def _chunks(self, request: pb.ReadStreamRequest) -> AsyncGenerator[list[Chunk], None]:
+    async def _chunks(self, request: pb.ReadStreamRequest) -> AsyncGenerator[list[Chunk]]:
         retrier = Retrier(self._connection, f"The reader of the stream {self._name.path}")
         while True:
             async with retrier.attempt():
