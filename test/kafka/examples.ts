@@ -55,7 +55,7 @@ const inGo = (folder: string, source = `examples/kafka/${folder}/main.go`): Exam
 })
 
 export const copiers: Readonly<Record<string, Example>> = {
-  'java-4.3': inJava(copier('Copier.java')),
+  'java-4.4': inJava(copier('Copier.java')),
   'java-2.8': inJava(copier('Copier.java'), '-Dkafka.version=2.8.2'),
   kafkajs: inNode('kafkajs', copier('kafkajs.mjs')),
   'confluent-kafka': inPython('confluent-kafka', copier('with_confluent.py')),

@@ -23,7 +23,7 @@ describe('Kafka clients on a cluster', () =>
     ['kafka-python', examples.kafkaPython],
     ['aiokafka', examples.aiokafka],
     ['confluent-kafka with both protocols', confluent, withKip848(confluent), 'consumer'],
-    ['Java 4.3 beside Java 2.0 of 2018', java, examples.javaOf2018],
+    ['Java 4.4 beside Java 2.0 of 2018', java, examples.javaOf2018],
     ['kcat', examples.kcat],
   ]))
 

@@ -16,7 +16,7 @@ export function missingForKafka(): string | undefined {
     ['mvn', '--version'],
   ] as const) {
     if (program === 'mvn' && process.env['STREAMBUS_KAFKA_JARS'] !== undefined) continue
-    if (spawnSync(program, [flag]).status !== 0) return `${program} is not installed (apt install default-jdk maven)`
+    if (spawnSync(program, [flag]).status !== 0) return `${program} is not installed (see test/compat/README.md)`
   }
   return undefined
 }
