@@ -140,8 +140,25 @@ describe('a write whose answer is lost', () => {
     )
     await until('the answer is lost', () => relay.lost !== '')
     client.connection.close()
-    expectDoubt(await committing, 'TRANSACTION_OUTCOME_UNKNOWN')
+    expect(await committing).to.include({ name: 'TRANSACTION_OUTCOME_UNKNOWN', mayBeStored: true })
     await until('it is visible', async () => (await stored()).join() === 'third')
+  })
+
+  it('may be stored if it is a commit, and another producer takes over meanwhile', async () => {
+    const producer = client.producer({ transactionalId: topic })
+    const committing = outcomeOf(
+      producer.transaction(async (tx) => {
+        await tx.send({ topic, value: 'first' })
+        relay.isLosing = true
+      }),
+    )
+    await until('the answer is lost', () => relay.lost !== '')
+    await direct.producer({ transactionalId: topic }).transaction((tx) => tx.send({ topic, value: 'second' }))
+    relay.isLosing = false
+    relay.cut()
+    expect(await committing).to.include({ name: 'PRODUCER_FENCED', mayBeStored: true })
+    expect(await outcomeOf(producer.transaction(async () => {}))).to.not.have.property('mayBeStored')
+    await until('both are visible', async () => (await stored()).join() === 'first,second')
   })
 
   it('may be stored if the client closes', async () => {

@@ -6,7 +6,6 @@
  * ends the producer, because rerunning the transaction could do its work twice.
  */
 import { backoffMs } from '#core/client/backoff.js'
-import { mayBeStored } from '#core/base/errors/may-be-stored.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import {
   Api,
@@ -176,12 +175,12 @@ export class Transactions {
       if (name === 'TRANSACTION_ABORTABLE') throw new StreamBusError(name, message, { remedy: runAgain })
       if (name === 'INVALID_TXN_STATE') throw cause
       // Even a refusal may be the response to a retry whose first attempt succeeded.
-      if (name === 'PRODUCER_FENCED') {
-        throw mayBeStored(new StreamBusError(name, `${message}; this commit may or may not have come first`))
-      }
       const what = `the transaction may or may not be committed: ${message}`
-      this.fatal = new StreamBusError('TRANSACTION_OUTCOME_UNKNOWN', what, { cause, remedy: checkOutcome })
-      throw mayBeStored(this.fatal)
+      if (name !== 'PRODUCER_FENCED') {
+        this.fatal = new StreamBusError('TRANSACTION_OUTCOME_UNKNOWN', what, { cause, remedy: checkOutcome })
+      }
+      // Later calls fail with `fatal` too, but store nothing.
+      throw Object.assign(new StreamBusError(this.fatal!.name, what, this.fatal), { mayBeStored: true })
     }
   }
 
@@ -210,7 +209,8 @@ export class Transactions {
 
   /** A write or an offset only shows that the epoch is stale. The response to the abort has revealed the cause. */
   private explained(error: unknown): unknown {
-    if (!StreamBusError.is(error) || ![...takenOver, 'INVALID_PRODUCER_EPOCH'].includes(error.name)) return error
+    if (!StreamBusError.is(error) || error.mayBeStored) return error
+    if (![...takenOver, 'INVALID_PRODUCER_EPOCH'].includes(error.name)) return error
     const message = 'the broker has aborted the transaction, at its timeout or for an operator'
     return this.fatal ?? new StreamBusError('TRANSACTION_ABORTABLE', message, { cause: error, remedy: runAgain })
   }
