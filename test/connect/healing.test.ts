@@ -78,7 +78,7 @@ describe("the PostgreSQL connector's healing", () => {
   it('repeats no rows that the topic was told to let expire (long)', async () => {
     await stage.broker.client.admin().createTopic({ name: topic(), configs: { 'retention.ms': '1d' } })
     await start().logs('following')
-    await stage.broker.client.admin().deleteRecords(topic(), { partition: 0, beforeOffset: 1 })
+    await stage.broker.client.admin().deleteRecords(topic(), 0, 1)
     await sql('ALTER TABLE items ADD n int DEFAULT 1')
     await stage.worker.logs('readers would get the rows again')
     await stage.worker.logs('. To send what differs, run')
@@ -106,7 +106,7 @@ describe("the PostgreSQL connector's healing", () => {
     })
   }
 
-  it('replaces the placeholders of an earlier release, and keeps its encoding until that is changed (long)', async () => {
+  it('replaces an earlier release's placeholders, and keeps its encoding until that is changed (long)', async () => {
     await sql(`ALTER TABLE items ADD price numeric(10, 2) DEFAULT 12.5; CREATE PUBLICATION stored FOR TABLE items;
       UPDATE items SET note = (SELECT string_agg(md5(n::text), '') FROM generate_series(1, 200) n)`)
     const after = { id: 1, note: '__debezium_unavailable_value', price: 'BOI=' }
@@ -125,7 +125,7 @@ describe("the PostgreSQL connector's healing", () => {
     await sql('CREATE PUBLICATION stored FOR TABLE items')
     await stage.broker.client.admin().createTopic({ name: topic() })
     await stage.broker.client.producer().send({ topic: topic(), key: '{"id":1}', value: '{}' })
-    await stage.broker.client.admin().deleteRecords(topic(), { partition: 0, beforeOffset: 1 })
+    await stage.broker.client.admin().deleteRecords(topic(), 0, 1)
     await stage.startStored(1, {})
     expect(await reaches('GAP')).to.match(/^retention has deleted old records .*\. To send what differs/)
     await call('DELETE', '')

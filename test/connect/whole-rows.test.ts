@@ -17,7 +17,8 @@ describe("the PostgreSQL connector's rows", function () {
   before(function () {
     skipWithoutPostgres(this)
   })
-  const stage = new Stage()
+  // A smaller journal would lower the limit for a batch.
+  const stage = new Stage({}, { journalMemoryBytes: 128 << 20 })
   const { sql, start, reaches, call } = stage
   const configsOf = async (table: string) =>
     (await stage.broker.client.admin().describeTopic(`${stage.name}.public.${table}`)).configs
