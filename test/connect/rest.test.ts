@@ -162,7 +162,7 @@ describe("Connect's REST API", () => {
     await worker.stop()
   })
 
-  it('runs with a secret that an earlier release has stored, and hides it from the API and from consumers', async () => {
+  it('runs with a secret that an earlier release has stored, and hides it from the API and consumers', async () => {
     const store = await Store.open(client, 'old')
     await store.change('hook', () => ({
       config: { ...config, name: 'hook', secret, from: 'latest' },

@@ -29,7 +29,7 @@ function aheadMs(realMs = realNow()): number {
   return leaps.findLast(({ atMs }) => atMs <= realMs)?.aheadMs ?? 0
 }
 
-/** The kernel stamps files by the real clock. A time in the real future was set by the program, and has leapt already. */
+/** The kernel stamps files by the real clock. A time in the real future comes from the program. */
 function fileTimeOf(timeMs: number): number {
   return timeMs > realNow() + 60_000 ? timeMs : timeMs + aheadMs(timeMs)
 }

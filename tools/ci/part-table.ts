@@ -369,6 +369,7 @@ export const parts: readonly Part[] = [
     when: 'occasional',
     paths: [
       'test/connect/',
+      'test/chaos/broker-process.ts',
       'test/chaos/postgres.ts',
       'test/engines/under-load.ts',
       'src/tools/connect/',

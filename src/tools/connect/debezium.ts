@@ -62,7 +62,8 @@ export function conversionText(config: Readonly<Record<string, unknown>>): strin
   const hasTables = Object.keys(config).some((key) => adviceFor(key)?.startsWith('use tables'))
   const changes = Array.from(keysByAdvice, ([text, keys]) => `${keys.join(', ')}: ${text}`)
   if (!hasTables) changes.push('Add tables, which lists each table')
-  return `change it like this. ${changes.join('. ')}. Add value.encoding: debezium if readers expect Debezium's decimals`
+  changes.push("Add value.encoding: debezium if readers expect Debezium's decimals")
+  return `change it like this. ${changes.join('. ')}`
 }
 
 /** The settings in a request for Connect's API, in a resource of Strimzi, or in a file of properties. */

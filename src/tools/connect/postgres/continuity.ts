@@ -44,7 +44,7 @@ export function lossOf(task: Task, what: string): Error {
   )
 }
 
-/** Whether the connector replaces its slot by itself: this is the same database, and nothing can bring the slot back. */
+/** Whether the connector replaces its slot by itself: the database is the same, and the slot is gone for good. */
 export function isRenewable(task: Task, stored: Position, { server, slot, timelines }: Source): boolean {
   if (task.settings['recopy.mode'] !== 'auto' || (slot !== undefined && !slot.isLost)) return false
   if (stored.source !== server.source || stored.slot !== slotNameOf(task)) return false

@@ -60,7 +60,7 @@ export async function planIdentity(database: Database, task: Task, shape: Shape)
   return { due: obstacle === undefined && facts.isOwner ? lacking : [], flaw: facts.hasLargeValues ? flaw : undefined }
 }
 
-/** Returns what to do first, if FULL would lose the table's key, or make PostgreSQL refuse the application's updates. */
+/** Returns what to do first, if FULL would lose the table's key, or make PostgreSQL refuse its updates. */
 function obstacleOf(shape: Shape, lacking: readonly Storage[], facts: Facts): string | undefined {
   const chosen = lacking.filter(({ identity }) => identity !== 'd')
   if (chosen.includes(shape) && shape.keyStamp === null)

@@ -114,7 +114,8 @@ export function standingGapsOf(shape: Shape, flaws: readonly Flaw[], refusal?: s
     .map(({ reason, fix, effect }): TableGap => ({ reason, fix, ...(effect === 'blurs' && { isPassing: true }) }))
   if (shape.published !== null || gaps.some(({ isPassing }) => !isPassing)) return gaps
   const { name } = shape.publication
-  const fix = `${refusal ? `PostgreSQL says "${refusal}". ` : ''}Run ALTER PUBLICATION ${name} ADD TABLE ONLY ${shape.sqlName}.`
+  const quote = refusal ? `PostgreSQL says "${refusal}". ` : ''
+  const fix = `${quote}Run ALTER PUBLICATION ${name} ADD TABLE ONLY ${shape.sqlName}.`
   return [...gaps, { reason: `${shape.sqlName} has left the publication ${name}, or was never in it`, fix }]
 }
 
@@ -181,7 +182,8 @@ function gapsNowOf(task: Task, root: FollowedTable, table: FollowedTable, findin
   const gaps = shape === undefined ? [] : standingGapsOf(shape, flaws, refusal)
   if (shape !== undefined && table.isExpiring) gaps.push(expiryGapOf(task, table, shape))
   if (shape?.identity === 'f' && shape.key.length === 0 && table.key.length > 0 && !table.isOutbox && !root.recopy) {
-    const fix = `Add a primary key to ${shape.sqlName}. To follow it without one, end the compaction of its topic, and recopy it.`
+    const otherwise = 'To follow it without one, end the compaction of its topic, and recopy it.'
+    const fix = `Add a primary key to ${shape.sqlName}. ${otherwise}`
     gaps.push({ reason: `${shape.sqlName} has lost its key, so different rows may share one`, fix, isPassing: true })
   }
   if (isMissing) {

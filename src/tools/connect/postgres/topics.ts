@@ -125,7 +125,7 @@ export async function refuseMixing(database: Database, task: Task, tables: reado
     if (column === undefined || !hasRecords(await ensureTopic(task, facts.topic))) continue
     throw failure(
       `the topic ${facts.topic} has records already, which may encode the column ${column.name} in another way`,
-      'Set value.encoding: debezium if Debezium wrote them, or a connector from before 0.27. Otherwise set it to exact.',
+      'Set value.encoding: debezium if Debezium or a connector from before 0.27 wrote them, and otherwise exact.',
     )
   }
 }
