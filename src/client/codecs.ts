@@ -32,6 +32,21 @@ const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
 /** Numbers are written here and copied, because the first view of a small array moves it out of the heap. */
 const scratch = /* @__PURE__ */ new Uint8Array(8)
 
+/**
+ * Marks a codec that doesn't encrypt, so that a flow may store its values as they are. The mark is on `decode`, because
+ * a copy of the codec may replace that function.
+ * @internal
+ */
+export function plain<T>(codec: Codec<T>): Codec<T> {
+  Object.assign(codec.decode, { isPlain: true })
+  return codec
+}
+
+/** @internal */
+export function isPlain<T>({ decode }: Codec<T>): boolean {
+  return (decode as { isPlain?: boolean } | undefined)?.isPlain === true
+}
+
 function textOf(bytes: Uint8Array): string {
   try {
     return decoder.decode(bytes)
@@ -54,17 +69,17 @@ function present(bytes: Uint8Array | null): Uint8Array {
 export function json<T = unknown>(options: JsonOptions<T> = {}): Codec<T> {
   checkOptions('json()', options, { validate: 1 })
   const { validate } = options
-  return {
+  return plain({
     encode: (value) => stringifyJson(validate === undefined ? value : validate(value)),
     decode: (bytes) => {
       const value = parseJson(textOf(present(bytes)))
       return validate === undefined ? (value as T) : validate(value)
     },
-  }
+  })
 }
 
 /** A codec for strings, as UTF-8. */
-export const string: Codec<string> = {
+export const string: Codec<string> = /* @__PURE__ */ plain({
   encode: (value) => {
     if (typeof value !== 'string') throw new Error(`it is ${describe(value)}, not text`)
     // oxlint-disable-next-line no-unused-labels -- The bundles for browsers leave this statement out.
@@ -72,40 +87,40 @@ export const string: Codec<string> = {
     return value
   },
   decode: (bytes) => textOf(present(bytes)),
-}
+})
 
 /** A codec for bytes. Don't change decoded bytes: other records share them. */
-export const bytes: Codec<Uint8Array> = { encode: (value) => value, decode: present }
+export const bytes: Codec<Uint8Array> = /* @__PURE__ */ plain({ encode: (value) => value, decode: present })
 
 /** A codec for integers up to 2^53 - 1, in the format of Kafka's LongSerializer. */
-export const int64: Codec<number> = {
+export const int64: Codec<number> = /* @__PURE__ */ plain({
   encode: (value) => {
     if (!Number.isSafeInteger(value)) throw new Error(`${String(value)} is no whole number up to 2^53 - 1`)
     writeInt64(viewOf(scratch), 0, value)
     return scratch.slice()
   },
   decode: (encoded) => readInt64(sized(encoded, 8), 0),
-}
+})
 
 /** A codec for 32-bit integers, in the format of Kafka's IntegerSerializer. */
-export const int32: Codec<number> = {
+export const int32: Codec<number> = /* @__PURE__ */ plain({
   encode: (value) => {
     if (value !== (value | 0)) throw new Error(`${String(value)} is no whole number of 32 bits`)
     viewOf(scratch).setInt32(0, value)
     return scratch.slice(0, 4)
   },
   decode: (encoded) => sized(encoded, 4).getInt32(0),
-}
+})
 
 /** A codec for numbers, in the format of Kafka's DoubleSerializer. */
-export const float64: Codec<number> = {
+export const float64: Codec<number> = /* @__PURE__ */ plain({
   encode: (value) => {
     if (!(Object(value) instanceof Number)) throw new Error(`it is ${describe(value)}, not a number`)
     viewOf(scratch).setFloat64(0, value)
     return scratch.slice()
   },
   decode: (encoded) => sized(encoded, 8).getFloat64(0),
-}
+})
 
 /**
  * A codec that also accepts null: for missing keys, and for values that delete their key.
@@ -113,11 +128,12 @@ export const float64: Codec<number> = {
  * client.topic('stock', { value: nullable(int32) })
  */
 export function nullable<T>(codec: Codec<T>): Codec<T | null> {
-  return {
+  const either: Codec<T | null> = {
     encode: (value) => (value === null || value === undefined ? null : codec.encode(value)),
     decode: (encoded) => (encoded === null ? null : codec.decode(encoded)),
     prepare: awaited(codec).prepare?.bind(codec),
   }
+  return isPlain(codec) ? plain(either) : either
 }
 
 /** A promise in place of a codec would make every record look invalid, and readers may skip those. */

@@ -1,6 +1,6 @@
 /**
- * A flow continues from what format 1 has stored for each kind of step.
- * Runs on: the test process, with a broker in it. Touches: test/vectors/flow-v1.json, which never changes.
+ * A flow continues from what format 1 has stored for each kind of step, and from the encrypted format 2.
+ * Runs on: the test process, with a broker in it. Touches: test/vectors/flow-v1.json and -v2.json, which never change.
  */
 import { readFileSync } from 'node:fs'
 import { expect } from 'chai'
@@ -67,8 +67,33 @@ describe("a flow's stored format", () => {
     ])
   })
 
+  it('is continued if it is encrypted', async () => {
+    const { secret, secretOfA, offsetMetadata, topics } = JSON.parse(readFileSync('test/vectors/flow-v2.json', 'utf8'))
+    const encryption = { secret: Buffer.from(secret, 'hex'), secretOf: () => Buffer.from(secretOfA, 'hex') }
+    const counts: unknown[] = []
+    const runEncrypted = () => {
+      const app = flow(at.client, 'v2', { encryption })
+      app
+        .from<number>('in')
+        .keyBy('by', () => 'a')
+        .aggregate('sum', 0, (sum, value) => sum + value)
+        .map((sum, key) => counts.push([key, sum]))
+      return app.run(at.toEnd)
+    }
+    await at.create({ in: 1 })
+    await runEncrypted()
+    const producer = at.client.producer()
+    for (const [topic, [key, value]] of Object.entries<string[]>(topics))
+      await producer.send({ topic, key, value: Buffer.from(value, 'base64') })
+    const { topicId } = await at.client.admin().describeTopic('in')
+    const offsets = [{ topicId, partition: 0, offset: 0, leaderEpoch: -1, metadata: JSON.stringify(offsetMetadata) }]
+    await at.client.connection.request(commitOffsets({ group: 'v2', memberId: '', memberEpoch: -1, offsets }))
+    await runEncrypted()
+    expect(counts).to.eql([['a', 42]])
+  })
+
   it('is refused if a later release wrote it', async () => {
-    await store('{"flow":2}')
-    expect((await failureOf(run())).message).to.contain('has format 2')
+    await store('{"flow":3}')
+    expect((await failureOf(run())).message).to.contain('has format 3')
   })
 })

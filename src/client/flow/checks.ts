@@ -15,6 +15,9 @@ export function usage(message: string, remedy: string): StreamBusError {
 /** A mistake that every record would meet. It ends the run, and makes no dead letter. */
 export class ProgramError extends StreamBusError {}
 
+/** What brokers get instead of an error's text. */
+export const hiddenReason = "The reason may quote encrypted data, so see the program's log."
+
 function shown(value: unknown): string {
   if (typeof value === 'string') return JSON.stringify(value.slice(0, 100))
   return typeof value === 'object' && value !== null ? 'an object' : String(value).slice(0, 100)

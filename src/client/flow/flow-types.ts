@@ -25,6 +25,22 @@ export interface FlowOptions {
    * timers, this far behind. Default `30s`. With false, only records do.
    */
   readonly idle?: Duration | false | undefined
+  /**
+   * Encrypts the keys and values in the flow's own topics. With false, they are plain text. A flow needs one of the two
+   * to store what a codec of your own has decoded.
+   */
+  readonly encryption?: FlowEncryption | false | undefined
+}
+
+/** The secrets for a flow's own topics. They can't change while those topics exist. */
+export interface FlowEncryption {
+  /** At least 32 random bytes. */
+  readonly secret: Uint8Array
+  /**
+   * Returns a further secret for the values of one key in one of the flow's topics. Null means that the key is erased:
+   * its values are neither loaded nor stored. Undefined ends the run.
+   */
+  readonly secretOf?: ((key: string, topic: string) => Uint8Array | null | undefined) | undefined
 }
 
 /** The options of a flow's `run`. */

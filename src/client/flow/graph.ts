@@ -3,9 +3,10 @@
  * Runs on: main thread of clients. Touches: nothing.
  */
 import { checkOptions } from '../check-options.js'
-import { awaited, type Codec, json, nullable, string } from '../codecs.js'
+import { awaited, type Codec, isPlain, json, nullable, string } from '../codecs.js'
 import { checkName, durationMs, usage } from './checks.js'
 import type { FlowOptions, FlowTopic } from './flow-types.js'
+import { Cipher } from './state/cipher.js'
 import type { Step } from './step.js'
 
 export interface CodedTopic {
@@ -58,25 +59,49 @@ export function codedTopic<Value, Key>(topic: FlowTopic<Value, Key>): CodedTopic
   }
 }
 
+/** Returns the topics that a step stores its values in. */
+export function topicsOf({ step }: Node): string[] {
+  return step.stores?.map(({ topic }) => topic) ?? (step.passesTo === undefined ? [] : [step.passesTo])
+}
+
+/** The flow can't see what a program's own codec does. */
+function mayDecrypt({ key, value }: Source): boolean {
+  return !isPlain(key) || !isPlain(value)
+}
+
 export class Graph {
   readonly name: string
   readonly deadLetters: string | undefined
   readonly idleMs: number
+  readonly cipher: Cipher | undefined
   readonly sources = new Map<string, Source>()
   readonly sinks = new Map<string, CodedTopic>()
   /** The topics that keep the late records of steps without the option `late`. */
   readonly lateTopics = new Set<string>()
   readonly nodes: Node[] = []
   private readonly ownTopics = new Set<string>()
+  private readonly allowsPlainText: boolean
   private isSealed = false
 
   constructor(name: string, options: FlowOptions) {
     checkName('a flow', name, /^[a-z\d][\w.-]{0,99}$/i)
-    checkOptions('flow()', options, { deadLetters: 1, idle: 1 })
-    const { deadLetters, idle = '30s' } = options
+    checkOptions('flow()', options, { deadLetters: 1, idle: 1, encryption: 1 })
+    const { deadLetters, idle = '30s', encryption } = options
     this.name = name
     this.deadLetters = deadLetters === undefined ? undefined : codedTopic(deadLetters).name
     this.idleMs = idle === false ? Number.POSITIVE_INFINITY : durationMs('idle', idle, 1)
+    this.allowsPlainText = encryption === false
+    this.cipher = encryption === undefined || encryption === false ? undefined : new Cipher(encryption)
+  }
+
+  /** Whether the text of an error must stay in this process, because it may quote what was encrypted. */
+  get hidesReasons(): boolean {
+    return this.cipher !== undefined || (!this.allowsPlainText && [...this.sources.values()].some(mayDecrypt))
+  }
+
+  /** The topics of its steps, and those of their late records. */
+  get storedTopics(): string[] {
+    return [...this.nodes.flatMap(topicsOf), ...this.lateTopics]
   }
 
   /** Reserves a step's name, and returns its topic. Names have no dots, so a step may add suffixes to that. */
@@ -128,6 +153,7 @@ export class Graph {
   /** Accepts no more steps afterwards. */
   stages(): Stage[] {
     this.checkTopics()
+    if (this.cipher === undefined && !this.allowsPlainText) this.refusePlainText()
     this.isSealed = true
     const timed = new Set<string>()
     for (const { step, lagsMs } of [...this.nodes].reverse()) {
@@ -156,8 +182,21 @@ export class Graph {
     if (sources.has(deadLetters)) {
       throw usage(`deadLetters is "${deadLetters}", which the flow reads itself`, 'Name another topic.')
     }
-    const stored = this.nodes.flatMap(({ step }) => step.stores?.map(({ topic }) => topic) ?? step.passesTo ?? [])
-    const taken = [...stored, ...this.lateTopics].find((topic) => sinks.has(topic) || topic === deadLetters)
+    const taken = this.storedTopics.find((topic) => sinks.has(topic) || topic === deadLetters)
     if (taken !== undefined) throw usage(`the flow writes to ${taken}, which is a step's own topic`, 'Rename either.')
+  }
+
+  private refusePlainText(): void {
+    const origins = new Map<Node, Source | undefined>()
+    for (const node of this.nodes) {
+      const origin = [node.source, ...node.parents.map((one) => origins.get(one))].find((one) => one && mayDecrypt(one))
+      const [topic] = topicsOf(node)
+      origins.set(node, origin)
+      if (origin === undefined || topic === undefined) continue
+      throw usage(
+        `${topic} would hold in plain text what the codec of ${origin.name} may have decrypted`,
+        "Give flow() the option encryption: { secret }. If the codec doesn't encrypt, give it encryption: false.",
+      )
+    }
   }
 }

@@ -13,6 +13,7 @@ import type { ConsumedRecord } from '../consumed-record.js'
 import { checkedTime, maxAheadMs, synchronous } from './checks.js'
 import type { FlowRecord } from './flow-types.js'
 import type { Source } from './graph.js'
+import type { Cipher } from './state/cipher.js'
 import { valueOfText } from './state/stored-value.js'
 import type { Emit } from './step.js'
 
@@ -57,8 +58,10 @@ export class Input {
   private readonly announced = new Map<number, Pick<Announcement, 'timeMs' | 'quietMs'>>()
   private announcerCount = 0
   private readonly takesNull: boolean
+  private readonly cipher: Cipher | undefined
 
-  constructor(source: Source) {
+  constructor(source: Source, cipher?: Cipher) {
+    this.cipher = cipher
     this.source = source
     this.takesNull = takesNull(source)
   }
@@ -116,9 +119,13 @@ export class Input {
   }
 
   private decodeRekeyed(record: InputRecord): Input['kind'] {
-    this.key = record.keyText()
-    this.value = valueOfText(record.text() ?? 'null')
-    if (this.key === null) return 'announcement'
+    const key = record.keyText()
+    const cipher = key === null ? undefined : this.cipher
+    const text = cipher === undefined ? (record.text() ?? 'null') : cipher.decrypt(record.value, record.topic)
+    if (text === null) return 'skipped'
+    this.key = cipher === undefined ? key : cipher.decryptKey(key!, record.topic)
+    this.value = valueOfText(text)
+    if (key === null) return 'announcement'
     this.timestampMs = record.timestampMs
     return 'value'
   }

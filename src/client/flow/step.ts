@@ -19,6 +19,7 @@ export interface Expiry {
 export interface StepHost {
   /** The step's time, or a negative number while it is unknown. */
   readonly timeMs: number
+  readonly isEncrypted: boolean
   /** Returns the value of the record in progress as text, which is empty for a timer. */
   recordText(): string
   /** Throws if the topic would refuse the time. The broker's refusal would fail the whole transaction. */
@@ -27,6 +28,8 @@ export interface StepHost {
   store<Kind extends Store>(topic: string, Class: new (topic: string, undoLog: UndoLog) => Kind): Kind
   expire(expiry: Expiry): void
   write(record: ProducerRecord): void
+  /** Writes a record to one of the flow's own topics, encrypted if the flow is. */
+  keep(topic: string, key: string, text: string, timestampMs: number): void
   countLate(): void
 }
 

@@ -4,13 +4,14 @@
  *
  * A step's time moves only after the steps before it have fired all that is due, so their results are never late.
  */
+import { partitionForKey } from '#core/storage/log/murmur2.js'
 import { deadLetterOf, type FailedRecord } from '../processing/dead-letters.js'
 import type { ProducerRecord } from '../producer-options.js'
-import { maxAheadMs, ProgramError, timeError } from './checks.js'
+import { hiddenReason, maxAheadMs, ProgramError, timeError } from './checks.js'
 import { copyOf } from './copy-value.js'
 import type { Graph, Node, Stage } from './graph.js'
 import { type Announcement, Input, type InputRecord } from './input.js'
-import { type Store, UndoLog } from './state/store.js'
+import { type Cell, type Store, UndoLog } from './state/store.js'
 import type { TimedCell } from './state/timed-store.js'
 import type { Emit, Expiry, StepHost } from './step.js'
 
@@ -55,7 +56,7 @@ export class Task {
   readonly shapes: ReadonlyMap<string, string>
   /** A failure that made no dead letter. It has changed nothing, and the task can't continue. */
   stop: Failure | undefined
-  private readonly graph: Graph
+  readonly graph: Graph
   private readonly undoLog = new UndoLog()
   private readonly clocks: Clock[] = []
   private readonly outputs: Outputs
@@ -70,7 +71,7 @@ export class Task {
     this.graph = graph
     this.partition = partition
     const rank = ({ source }: Input): number => (source.kind === 'table' ? 0 : 1)
-    this.inputs = stage.sources.map((source) => new Input(source)).sort((a, b) => rank(a) - rank(b))
+    this.inputs = stage.sources.map((source) => new Input(source, graph.cipher)).sort((a, b) => rank(a) - rank(b))
     this.shapes = new Map(stage.nodes.flatMap(({ step }) => (step.shape === undefined ? [] : [step.shape])))
     const receivers = new Map(stage.nodes.map((node): [Node, Emit[]] => [node, []]))
     const tables = new Map(stage.nodes.map((node): [Node, Set<Emit>] => [node, new Set()]))
@@ -149,6 +150,13 @@ export class Task {
     for (let partition = 0; partition < count; partition++) this.output.push({ topic, partition, value })
   }
 
+  /** Returns the key and the value that a store's topic has for an entry. */
+  storedForm(topic: string, { id, key, text }: Cell): Pick<ProducerRecord, 'key' | 'value'> {
+    const { cipher } = this.graph
+    if (cipher === undefined) return { key: id, value: text }
+    return { key: cipher.encryptKey(id), value: text === null ? null : cipher.encrypt(topic, key, text) }
+  }
+
   commit(): void {
     for (const store of this.stores.values()) store.commit()
     for (const input of this.inputs) input.committedTimeMs = input.timeMs
@@ -186,7 +194,8 @@ export class Task {
     } catch (error) {
       this.undoLog.undo()
       const place = { topic: store.topic, partition: this.partition, offset: -1, timestampMs: cell.timeMs }
-      if (!this.setAside({ record: { ...place, key: cell.id, value: cell.text, headers: [] }, error })) return false
+      const record = { ...place, key: cell.id, value: cell.text, headers: [] }
+      if (!this.setAside({ record, error }, cell)) return false
       store.set(cell.id, undefined)
     }
     return true
@@ -210,6 +219,17 @@ export class Task {
       throw timeError(timestampMs, `further in the past than message.timestamp.before.max.ms of ${topic} allows`)
   }
 
+  private keep(topic: string, key: string, text: string, timestampMs: number): void {
+    const { cipher, sources } = this.graph
+    if (cipher === undefined) return void this.output.push({ topic, key, value: text, headers: undefined, timestampMs })
+    const value = cipher.encrypt(topic, key, text)
+    if (value === null) return
+    // The plain key chooses the partition, so that the record meets those of other topics in a join.
+    const isRekeyed = sources.get(topic)?.kind === 'rekeyed'
+    const partition = isRekeyed ? partitionForKey(Buffer.from(key), this.outputs.partitionCountOf(topic)) : undefined
+    this.output.push({ topic, partition, key: cipher.encryptKey(key), value, timestampMs })
+  }
+
   private begin(record?: InputRecord): void {
     this.current = record
     this.undoLog.clear()
@@ -218,7 +238,7 @@ export class Task {
   }
 
   /** Undoes all since `begin`. Returns true if the record has become a dead letter. */
-  private setAside(failure: Failure): boolean {
+  private setAside(failure: Failure, cell?: Cell): boolean {
     const { deadLetters: topic } = this.graph
     this.undoLog.undo()
     this.output.length = this.outputBefore
@@ -227,8 +247,12 @@ export class Task {
       this.stop = failure
       return false
     }
+    const { record, error } = failure
+    const stored = cell === undefined ? record : { ...record, ...this.storedForm(record.topic, cell) }
     // A flow doesn't read letters that are sent back, and without a group they can't be.
-    this.output.push(deadLetterOf({ topic, group: undefined }, failure.record, failure.error, 1))
+    this.output.push(
+      deadLetterOf({ topic, group: undefined }, stored, this.graph.hidesReasons ? hiddenReason : error, 1),
+    )
     this.deadLetters.push(failure)
     return true
   }
@@ -241,6 +265,7 @@ export class Task {
       expiries,
       timeMs: -1,
       dueMs: -1,
+      isEncrypted: this.graph.cipher !== undefined,
       lags: feeding.map((input) => ({ input, lagMs: node.lagsMs.get(input.source.name)! })),
       store: (topic, Class) => {
         if (!this.stores.has(topic)) this.stores.set(topic, new Class(topic, this.undoLog))
@@ -250,6 +275,7 @@ export class Task {
       checkTime: (topic, timestampMs) => this.checkTime(topic, timestampMs),
       expire: (expiry) => void expiries.push(expiry),
       write: (record) => void this.output.push(record),
+      keep: (topic, key, text, timestampMs) => this.keep(topic, key, text, timestampMs),
       countLate: () => void this.lateCount++,
     }
   }

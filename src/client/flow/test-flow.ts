@@ -11,7 +11,7 @@ import type { Duration, FlowCounts, FlowOptions, FlowRecord, FlowTopic } from '.
 import { codedTopic, Graph } from './graph.js'
 import { headerTexts, type InputRecord } from './input.js'
 import { stopError } from './running/reporter.js'
-import { storedCodecs } from './state/stored-codecs.js'
+import { codecsOf } from './state/stored-codecs.js'
 import { Task } from './task.js'
 
 /** A record that a test sends. */
@@ -76,7 +76,7 @@ export class FlowTest {
   read<Value = unknown, Key = string>(topic: FlowTopic<Value, Key>): FlowRecord<Value, Key>[] {
     const given = codedTopic(topic)
     const records = named(this.unread, given.name, 'writes no topic').splice(0)
-    const own = this.graph.lateTopics.has(given.name) ? storedCodecs : undefined
+    const own = this.graph.lateTopics.has(given.name) ? codecsOf(this.graph.cipher) : undefined
     const codecs = typeof topic === 'string' ? (this.graph.sinks.get(topic) ?? own) : given
     return records.map((record) => ({
       key: (codecs ? codecs.key.decode(record.key) : record.keyText()) as Key,

@@ -4,7 +4,7 @@
  */
 import { checkOptions } from '../check-options.js'
 import type { Client } from '../client.js'
-import type { Codec } from '../codecs.js'
+import { type Codec, plain } from '../codecs.js'
 import { avroCodec } from './avro-codec.js'
 import { jsonCodec } from './json-codec.js'
 import { protobufCodec } from './protobuf-codec.js'
@@ -38,15 +38,15 @@ export function schemaRegistry(source: Client | RegistryOptions): SchemaRegistry
   return {
     async avro(options = {}) {
       checkOptions('avro()', options, { ...optionNames, references: 1, bytesHaveLength: 1 })
-      return await avroCodec(locate, options)
+      return plain(await avroCodec(locate, options))
     },
     async json(options = {}) {
       checkOptions('json()', options, { ...optionNames, references: 1 })
-      return await jsonCodec(locate, options)
+      return plain(await jsonCodec(locate, options))
     },
     async protobuf(options) {
       checkOptions('protobuf()', options, optionNames)
-      return await protobufCodec(locate, options)
+      return plain(await protobufCodec(locate, options))
     },
   }
 }

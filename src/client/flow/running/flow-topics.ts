@@ -7,7 +7,7 @@ import { DeadLetters, maxLetterBytes } from '../../processing/dead-letters.js'
 import { maxAheadMs, usage } from '../checks.js'
 import type { Source, Stage } from '../graph.js'
 import type { TimeLimits } from '../task.js'
-import { requireOffsetsForState } from './restore.js'
+import { requireOffsetsForState, requireSameSecret } from './restore.js'
 import { type FlowContext, persistently } from './run-context.js'
 
 /** Segments are small, because only full ones are compacted or deleted. */
@@ -36,6 +36,7 @@ export function prepareTopics(context: FlowContext): Promise<Topics> {
     }
     if (graph.deadLetters !== undefined) await new DeadLetters(client, graph.deadLetters, graph.name).prepare()
     await requireOffsetsForState(context)
+    await requireSameSecret(context)
     return topics
   })
 }

@@ -109,7 +109,7 @@ export class OwnedTask {
     assert(output.length === 0, "a task's output is written before its offsets")
     for (const { topic, changed } of stores.values()) {
       for (const cell of changed) {
-        if (cell.stored !== cell.committed) tx.write({ topic, partition, key: cell.id, value: cell.text })
+        if (cell.stored !== cell.committed) tx.write({ topic, partition, ...this.task.storedForm(topic, cell) })
       }
     }
     const offsets = this.readers.map(({ part: { topicId, position }, input }) => {

@@ -15,8 +15,8 @@ import type { Store } from '../state/store.js'
 import type { Task } from '../task.js'
 import { type FlowContext, persistently, type RunContext } from './run-context.js'
 
-/** The version of all that a flow stores. Every committed offset names it. */
-const formatVersion = 1
+/** The versions of all that a flow stores. Every committed offset names one. */
+const formats = { plain: 1, encrypted: 2 }
 const firstCommitMs = 2000
 const progressMs = 5000
 
@@ -29,17 +29,20 @@ interface OffsetMetadata {
   readonly shapes?: readonly (readonly [string, string])[]
 }
 
-export function offsetMetadata(timeMs: number, { shapes }: Task): string {
+export function offsetMetadata(timeMs: number, { shapes, graph }: Task): string {
+  const flow = graph.cipher === undefined ? formats.plain : formats.encrypted
   const kept = shapes.size === 0 ? {} : { shapes: [...shapes].slice(0, maxShapes) }
-  return JSON.stringify({ flow: formatVersion, timeMs, ...kept } satisfies OffsetMetadata)
+  return JSON.stringify({ flow, timeMs, ...kept } satisfies OffsetMetadata)
 }
 
 /** Throws unless the task can continue from there. An offset that an operator has set carries no time. */
 function timeIn(metadata: string, task: Task): number {
   if (!metadata.startsWith('{"flow":')) return -1
   const { flow, timeMs, shapes = [] }: OffsetMetadata = JSON.parse(metadata)
-  if (flow !== formatVersion)
-    throw usage(`the flow's state has format ${flow}, and this release reads ${formatVersion}`, 'Upgrade the client.')
+  if (!Object.values(formats).includes(flow))
+    throw usage(`the flow's state has format ${flow}, and this release reads 1 and 2`, 'Upgrade the client.')
+  if (flow === formats.encrypted && task.graph.cipher === undefined)
+    throw usage("the flow's topics are encrypted", 'Give flow() the option encryption, with the same secret as before.')
   for (const [name, stored] of shapes) {
     const shape = task.shapes.get(name) ?? stored
     if (shape !== stored)
@@ -108,8 +111,22 @@ export async function requireOffsetsForState(context: FlowContext): Promise<void
   }
 }
 
+/** Throws before the flow writes anything, so that no topic mixes plain text or two secrets with its records. */
+export async function requireSameSecret({ client, graph, signal }: FlowContext): Promise<void> {
+  const { cipher } = graph
+  if (cipher === undefined) return
+  for (const topic of graph.storedTopics) {
+    for await (const record of client.consumer({ topic, untilEnd: true, creditBytes: 1024, signal }).records()) {
+      if (record.key === null) continue
+      cipher.decryptKey(record.keyText()!, topic)
+      break
+    }
+  }
+}
+
 async function load(context: RunContext, store: Store, { topic, partition, offset }: RecordMetadata): Promise<void> {
   const { client, reporter, signal } = context
+  const { cipher } = context.graph
   let position = 0
   const progress = setInterval(() => {
     reporter.continues(`is loading its state: ${topic}-${partition} is at offset ${position} of ${offset}`)
@@ -118,7 +135,11 @@ async function load(context: RunContext, store: Store, { topic, partition, offse
     const from = position === 0 ? 'earliest' : position
     const consumer = client.consumer({ topic, partitions: [partition], from, untilEnd: true, signal })
     for await (const batch of consumer) {
-      for (const record of batch) store.restore(record.keyText() ?? '', record.text())
+      for (const record of batch) {
+        const id = record.keyText() ?? ''
+        if (cipher === undefined) store.restore(id, record.text())
+        else store.restore(cipher.decryptKey(id, topic), cipher.decrypt(record.value, topic))
+      }
       store.commit()
       position = batch.nextOffset
     }

@@ -8,7 +8,8 @@ import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { Api, writeReportFlowRequest } from '#core/wire/protocol/codecs.generated.js'
 import { type FlowReport, flowReportIntervalMs, type FlowShape } from '#core/wire/protocol/pipeline-documents.js'
 import type { Client } from '../../client.js'
-import type { Graph, Node } from '../graph.js'
+import { type Graph, type Node, topicsOf } from '../graph.js'
+import { hiddenReason } from '../checks.js'
 import type { Reporter } from './reporter.js'
 
 /** The end of a flow waits this long for its last report. */
@@ -52,27 +53,25 @@ export async function withStatusReports(
     await run().finally(() => clearInterval(timer))
   } catch (error) {
     const { message, remedy } = StreamBusError.from(error)
-    await send('failed', `${message}. ${remedy}`, lastReportMs)
+    await send('failed', graph.hidesReasons ? hiddenReason : `${message}. ${remedy}`, lastReportMs)
     throw error
   }
   await send('ended', '', lastReportMs)
 }
 
-function shapeOf({ nodes, sources, sinks, lateTopics, deadLetters = '' }: Graph): FlowShape {
+function shapeOf({ nodes, sources, sinks, storedTopics, deadLetters = '' }: Graph): FlowShape {
   // A keyBy is one step for its user, although it writes a topic and then reads it.
   const shown = nodes.filter(({ source }) => source?.kind !== 'rekeyed')
   const indexOf = (node: Node): number =>
     shown.findIndex((one) => one === node || (node.source !== undefined && one.step.passesTo === node.source.name))
-  const ownTopicsOf = ({ step }: Node): string[] =>
-    step.stores?.map(({ topic }) => topic) ?? (step.passesTo === undefined ? [] : [step.passesTo])
   return {
     inputs: [...sources.values()].filter(({ kind }) => kind !== 'rekeyed').map(({ name }) => name),
     outputs: [...sinks.keys()],
-    inner: [...new Set(nodes.flatMap(ownTopicsOf)), ...lateTopics],
+    inner: [...new Set(storedTopics)],
     deadLetters,
     steps: shown.map((node) => ({
       kind: node.kind,
-      topics: [node.source?.name ?? node.sink ?? [], ownTopicsOf(node)].flat(),
+      topics: [node.source?.name ?? node.sink ?? [], topicsOf(node)].flat(),
       after: node.parents.map(indexOf),
     })),
   }

@@ -11,12 +11,15 @@ export type Stored = number | string | undefined
 
 export class Cell {
   readonly id: string
+  /** The key of the records that it belongs to. */
+  readonly key: string
   stored: Stored = undefined
   committed: Stored = undefined
   isChanged = false
 
-  constructor(id: string) {
+  constructor(id: string, key = id) {
     this.id = id
+    this.key = key
   }
 
   get text(): string | null {

@@ -8,14 +8,12 @@ import { usage } from '../checks.js'
 import { Cell, Store, type Stored } from './store.js'
 
 export class TimedCell extends Cell {
-  readonly key: string
   readonly timeMs: number
   readonly serial: number
   isQueued = false
 
   constructor(id: string, key: string, timeMs: number, serial: number) {
-    super(id)
-    this.key = key
+    super(id, key)
     this.timeMs = timeMs
     this.serial = serial
   }

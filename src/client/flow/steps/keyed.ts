@@ -108,7 +108,13 @@ export function delayStep(topic: string, delayMsOf: (value: never) => number): S
         afterMs: 0,
         fire: ({ timeMs }, { key, value }: { key: unknown; value: unknown }) => emit(value, key, timeMs),
       })
-      return [(value, key, timestampMs) => store.add('', timestampMs + delayMsOf(value as never), { key, value })]
+      return [
+        (value, key, timestampMs) => {
+          // An entry's key chooses its secret.
+          const owner = host.isEncrypted && typeof key === 'string' ? key : ''
+          store.add(owner, timestampMs + delayMsOf(value as never), { key, value })
+        },
+      ]
     },
   }
 }

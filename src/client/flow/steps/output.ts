@@ -6,7 +6,6 @@ import { type BytesLike, bytesOrNull, headerPairs, headersToBytes } from '../../
 import { checkUnrounded, durationMs, newKey, synchronous } from '../checks.js'
 import type { LateOptions, SinkOptions } from '../flow-types.js'
 import type { CodedTopic, Graph } from '../graph.js'
-import { storedCodecs } from '../state/stored-codecs.js'
 import { textOfValue } from '../state/stored-value.js'
 import type { Emit, Step, StepHost } from '../step.js'
 
@@ -41,7 +40,7 @@ export function keyByStep(name: string, topic: string, keyOf: (value: never, key
         const text = textOfValue(value)
         if (typeof given === 'number' && Math.abs(given) > Number.MAX_SAFE_INTEGER)
           checkUnrounded(name, given, text, host.recordText())
-        host.write({ topic, key, value: text, headers: undefined, timestampMs })
+        host.keep(topic, key, text, timestampMs)
       },
     ],
   }
@@ -55,15 +54,17 @@ export interface Lateness {
 
 /** `topic` is that of the step. */
 export function latenessOf<Value>(graph: Graph, topic: string, { grace = '5s', late }: LateOptions<Value>): Lateness {
-  const sink = late === undefined ? { name: `${topic}.late`, ...storedCodecs } : graph.addSink(late)
-  if (late === undefined) graph.lateTopics.add(sink.name)
+  const sink = late === undefined ? undefined : graph.addSink(late)
+  const ownTopic = `${topic}.late`
+  if (sink === undefined) graph.lateTopics.add(ownTopic)
   return {
     graceMs: durationMs('grace', grace),
     start(host) {
-      const write = writerOf(host, sink)
+      const write = sink && writerOf(host, sink)
       return (value, key, timestampMs) => {
         host.countLate()
-        write(value, key, timestampMs)
+        if (write === undefined) host.keep(ownTopic, key as string, textOfValue(value), timestampMs)
+        else write(value, key, timestampMs)
       }
     },
   }
