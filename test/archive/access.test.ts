@@ -198,6 +198,13 @@ describe('access on a standby', () => {
       return answers.map(({ text }) => text.includes(words)).join()
     }
     await until('it serves records and keys', async () => (await textsHave('secret')) === 'true,true')
+    const tailed: number[] = []
+    const tail = async () => {
+      for await (const { offset } of open.client.consumer({ topic: 'orders', from: 'earliest' }).records())
+        tailed.push(offset)
+    }
+    tail().catch(() => undefined)
+    await until('a reader waits at the end', () => tailed.length === 3)
 
     await primary.close()
     primary = await start('secured', 'open')
@@ -209,6 +216,7 @@ describe('access on a standby', () => {
     const late = await stage.start('late', peer('secured'))
     const refusals = [late.manage('follow'), open.manage('promote'), primary.manage('switch')].map(failureOf)
     for (const refusal of await Promise.all(refusals)) expect(refusal).to.include('the primary asks for a login')
+    expect(tailed).to.deep.equal([0, 1, 2])
 
     await Promise.all([open.close(), primary.close()])
     renameSync(`${stage.folder}/secured-archive`, `${stage.folder}/gone`)

@@ -52,11 +52,9 @@ export class PartitionReads {
     deadlineMs: number,
     flags = 0,
   ): void {
-    const { highWatermark, set, servingEpoch, config } = this.partition
+    const { highWatermark, set, servingEpoch } = this.partition
     const logStartOffset = this.startFor(flags)
-    if (config.access === 'restoring' && (flags & FetchFlag.local) === 0) {
-      return port.fetchNothing(requestId, errorTable.TOPIC_RESTORING.code, -1, -1)
-    }
+    if (this.isClosedTo(flags)) return port.fetchNothing(requestId, errorTable.TOPIC_RESTORING.code, -1, -1)
     // Another replica, or the target of a move, may be further ahead. A reader that comes from there waits.
     const lastOffset = set === undefined && servingEpoch >= 0 ? highWatermark : Number.MAX_SAFE_INTEGER
     // Written so that NaN is refused too.
@@ -71,6 +69,10 @@ export class PartitionReads {
     this.parked.push(fetch)
     this.shard.deadlines.push(fetch)
     this.shard.metrics.parked()
+  }
+
+  private isClosedTo(flags: number): boolean {
+    return this.partition.config.access === 'restoring' && (flags & FetchFlag.local) === 0
   }
 
   private startFor(flags: number): number {
@@ -219,7 +221,9 @@ export class PartitionReads {
     const { port, requestId, offset, maxBytes } = fetch
     const { highWatermark } = this.partition
     const logStartOffset = this.startFor(fetch.flags)
-    if (offset < logStartOffset) port.fetchNothing(requestId, outOfRange, highWatermark, logStartOffset)
+    // A standby may have closed its topics while the fetch was parked.
+    if (this.isClosedTo(fetch.flags)) port.fetchNothing(requestId, errorTable.TOPIC_RESTORING.code, -1, -1)
+    else if (offset < logStartOffset) port.fetchNothing(requestId, outOfRange, highWatermark, logStartOffset)
     else this.answer(port, requestId, offset, maxBytes, fetch.flags)
   }
 

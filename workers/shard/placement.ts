@@ -14,7 +14,7 @@ import type { Uuid } from '#core/base/bytes/uuid.js'
 import { writeUint64LE } from '#core/base/bytes/int64.js'
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import { type TopicConfig, topicConfigOf } from '#core/base/config/topic-config.js'
-import { accessOf, regionOf } from '#core/cluster/metadata/archive-image.js'
+import { accessOf } from '#core/cluster/metadata/archive-image.js'
 import { replicaRoleOf } from '#core/cluster/placement/replica-role.js'
 import { errorTable } from '#core/base/errors/error-table.js'
 import { EntryType } from '#core/storage/journal/entry-format.js'
@@ -68,7 +68,8 @@ export class Placement {
   private image!: MetadataImage
   /** True when the open and unopened partitions are exactly those that the image assigns to this shard. */
   private isFollowed = false
-  private role = 'primary'
+  /** What the region allows, for a topic without a state of its own. */
+  private access = 'open'
   /** The version of the last image that moved a partition from this shard to other brokers. */
   givenUpVersion = 0
 
@@ -83,7 +84,7 @@ export class Placement {
    */
   start(image: MetadataImage, shard: Shard): void {
     this.image = image
-    this.role = regionOf(image).role
+    this.access = accessOf(image, {})
     shard.gate.nextProducerId = image.nextProducerId
     shard.coordinators.follow(image)
     shard.gate.isInCluster = shard.sets !== undefined
@@ -120,10 +121,10 @@ export class Placement {
   private follow(image: MetadataImage, shard: Shard): boolean {
     shard.gate.nextProducerId = image.nextProducerId
     shard.coordinators.follow(image)
-    const { role } = regionOf(image)
-    const isAllChanged = shard.sets?.beginImage(image) === true || role !== this.role
+    const access = accessOf(image, {})
+    const isAllChanged = shard.sets?.beginImage(image) === true || access !== this.access
     if (isAllChanged) for (const { topicId } of image.topics) this.changed.add(topicId)
-    this.role = role
+    this.access = access
     const topics = Array.from(this.changed).flatMap((topicId) => image.topicById(topicId) ?? [])
     const mayHaveLost = topics.length < this.changed.size || (shard.sets !== undefined && topics.length > 0)
     const left = mayHaveLost ? this.deleteGone(shard) : changesAtOnce

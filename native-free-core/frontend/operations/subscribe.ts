@@ -5,6 +5,7 @@
 import { isResumeToken, offsetsOfToken } from '#core/client/resume-token.js'
 import { errorTable } from '#core/base/errors/error-table.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { accessOf } from '#core/cluster/metadata/archive-image.js'
 import type { PartitionPlace } from '#core/cluster/metadata/metadata-image.js'
 import * as codecs from '#core/wire/protocol/codecs.generated.js'
 import { rowOf } from '../auth/authorize.js'
@@ -109,7 +110,7 @@ export async function addSubscription(
   const { subscriptionId: id, partitionId, creditBytes, isAutomatic = false, label } = request
   const place = services.admission.admitToPartition(caller, 'Subscribe', partitionId)
   // Its present end would pass for the topic's end.
-  if (place.topic.archive?.state === 'restoring')
+  if (accessOf(services.context.cluster.image(), place.topic) === 'restoring')
     throw new StreamBusError('TOPIC_RESTORING', `topic ${place.topic.name} is being restored`)
   checkCredit(services, creditBytes, 0)
   refuseSubscription(services, caller, id)
