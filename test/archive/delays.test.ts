@@ -45,7 +45,7 @@ describe('a topic with delays', () => {
     const tooLate = await failureOf(client.producer().send(delayed('too late', 367)))
     expect(tooLate).to.match(/^INVALID_TIMESTAMP.*delay\.max\.ms/)
     await producer.transaction((tx) => {
-      for (const record of [job('done'), delayed('year', 365), job('done')]) tx.write(record)
+      for (const record of [job('"done"'), delayed('year', 365), job('"done"')]) tx.write(record)
     })
     await cluster.stop(2)
     const abort = producer.transaction(async (tx) => {
@@ -61,6 +61,12 @@ describe('a topic with delays', () => {
     const jobs = client.queue<string>(topic)
     await jobs.add('done')
     await until('the queue reads ahead', async () => (await jobs.describe()).delayed === 2)
+    // Unfinished jobs would stay.
+    const [doneCount, finished] = [503, new AbortController()]
+    const working = jobs.work({ signal: finished.signal, endOnSignal: false, concurrency: 50 }, () => undefined)
+    await until('the due jobs are done', async () => (await jobs.describe()).done === doneCount)
+    finished.abort()
+    await working
 
     await admin.alterTopicConfig(topic, { 'retention.ms': 200 })
     const isThin = (id: number) =>
@@ -91,7 +97,7 @@ describe('a topic with delays', () => {
     await first.point()
     await admin.deleteTopic(topic)
     await first.restore({ topics: [topic] })
-    expect(await jobs.describe()).to.include({ delayed: 2, done: 1 })
+    expect(await jobs.describe()).to.include({ delayed: 2, done: doneCount + 1 })
     await first.point()
     await client.close()
     await cluster.stop(0)

@@ -4,7 +4,7 @@
  */
 import { cpSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { expect } from 'chai'
-import { type ArchivedBroker, ArchiveStage, failureOf } from '../../support/archive-fixture.js'
+import { type ArchivedBroker, ArchiveStage, failureOf, tiered } from '../../support/archive-fixture.js'
 import { rootToken, withRoot } from '../../support/kafka-access.js'
 import { until } from '../../support/until.js'
 import {
@@ -30,7 +30,7 @@ for (const size of [1, 3]) {
     const stage = new ArchiveStage()
     after(() => stage.close())
 
-    it('comes back although one topic has outlived its retention, and no other topic changes', async () => {
+    it('comes back although topics have outlived their retention, and only a tiered one expires', async () => {
       const old = await startRegion(stage, 'old', size)
       await old.admin.createTopic({ name: 'ledger', configs: { 'retention.ms': '-1' } })
       await old.write('ledger', 0, 100, 0, () => ({ timestampMs: Date.now() - 600_000 }))
@@ -38,15 +38,18 @@ for (const size of [1, 3]) {
       await old.admin.deleteTopic('gone')
       await old.admin.resetOffsets('books', 40, { topic: 'ledger' })
       await old.admin.createTopic({ name: 'ticks', configs: { 'retention.ms': '60000' } })
-      const expiresMs = Date.now() + 5000
-      await old.write('ticks', 0, 10, 0, () => ({ timestampMs: expiresMs - 60_000 }))
+      await old.write('ticks', 0, 10, 0, () => ({ timestampMs: Date.now() - 55_000 }))
+      await filled(old, 'clicks', 10, tiered)
+      await old.tier('clicks', 10)
+      const expiresMs = Date.now() + 6000
+      await old.admin.alterTopicConfig('clicks', { 'retention.ms': '6000' })
       await old.point()
       await old.close()
       const next = await startRegion(stage, 'next', size, { archiveUrl: `${stage.folder}/old-archive` })
       await until(() => Date.now() > expiresMs)
 
       const refused = await type(next, 'restore --all --take-over --config retention.ms=60000 --yes', 1)
-      expect(refused.text).to.include('would apply to all 2 topics, and delete records of ledger')
+      expect(refused.text).to.include('would apply to all 3 topics, and delete records of ledger')
       const said = await follow('Leave it out', refused)
       expect(said.text).to.include('No setting changes.').and.not.include('error')
       expect([await valuesOf(next, 'ledger'), configsOf(next, 'ledger')]).to.deep.equal([
@@ -54,6 +57,8 @@ for (const size of [1, 3]) {
         { 'retention.ms': '-1' },
       ])
       expect([await offsetOf(next, 'books'), configsOf(next, 'ticks')]).to.deep.equal([40, { 'retention.ms': '60000' }])
+      expect(said.text).to.include('the retention of clicks').and.not.include('the retention of ticks')
+      expect(await valuesOf(next, 'ticks')).to.deep.equal(range(10))
       expect(await valuesOf(next, restoredBy(await follow('To keep a copy', said)))).to.deep.equal(range(10))
       expect((await follow('shows their points', said)).text).to.match(/DELETED TOPIC.*\ngone /)
     })

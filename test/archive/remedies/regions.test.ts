@@ -5,10 +5,9 @@
 import { cpSync, renameSync, writeFileSync } from 'node:fs'
 import { expect } from 'chai'
 import { promotionLeap } from '#core/archive/reservations.js'
+import { brokerConfigRows } from '#core/base/config/broker-config.js'
 import { changeRows } from '#src/cli/access/row-requests.js'
-import { freePort } from '#src/tools/bench/free-port.js'
 import { type ArchivedBroker, ArchiveStage, failureOf, tiered } from '../../support/archive-fixture.js'
-import { rootToken, withRoot } from '../../support/kafka-access.js'
 import { until } from '../../support/until.js'
 import {
   addressOf,
@@ -26,6 +25,7 @@ import {
   valuesOf,
 } from './operator.js'
 
+const maxFetchesRow: { restart: boolean } = brokerConfigRows.maxFetches
 let stage: ArchiveStage
 let [eu, us] = [] as ArchivedBroker[]
 let lives = 0
@@ -80,7 +80,10 @@ async function switchTo(next: ArchivedBroker, from: ArchivedBroker) {
 
 describe('the remedies of regions', () => {
   beforeEach(() => void (stage = new ArchiveStage()))
-  afterEach(() => stage.close())
+  afterEach(() => {
+    maxFetchesRow.restart = false
+    return stage.close()
+  })
 
   for (const size of [1, 3]) {
     it(`bring a lost standby of ${size} broker(s) back as a standby, although it was once the primary`, async () => {
@@ -386,30 +389,30 @@ describe('the remedies of regions', () => {
   })
 
   it('call off a switch that the standby refuses, or leaves unanswered', async () => {
-    const asRoot = { env: { STREAMBUS_TOKEN: rootToken } }
     // After three of these intervals, a standby that is merely slow counts as silent.
-    eu = await stage.start('eu', { ...urlsOf('eu'), ...withRoot, archiveIntervalMs: 3000 }, rootToken)
+    eu = await stage.start('eu', { ...urlsOf('eu'), archiveIntervalMs: 3000 })
     us = await start('us')
     await filled(eu, 'orders', 10, { 'retention.ms': '-1' })
-    const value = JSON.stringify([{ issuer: `http://127.0.0.1:${await freePort()}`, audience: 'streambus' }])
-    await changeRows(eu.client, [{ table: 'settings', action: 'set', row: { name: 'oidcIssuers', value } }])
+    await changeRows(eu.client, [{ table: 'settings', action: 'set', row: { name: 'maxFetches', value: '777' } }])
     await eu.point()
+    // The standby refuses that setting, as another release might.
+    maxFetchesRow.restart = true
     await follow('following the primary', await type(us, 'region follow --no-wait'))
     await catchUp(eu, us)
     await us.manage('now')
-    const interrupted = await type(eu, 'region switch', 130, { ...asRoot, ...interruptAt('switching') })
-    expect((await follow('the cluster continues', interrupted, asRoot)).text).to.include('standby')
-    await follow('call the switch off with', await status(us, 'planned switch'), at(eu, asRoot))
+    const interrupted = await type(eu, 'region switch', 130, interruptAt('switching'))
+    expect((await follow('the cluster continues', interrupted)).text).to.include('standby')
+    await follow('call the switch off with', await status(us, 'planned switch'), at(eu))
     await expectPair(eu, us, range(10))
 
     await until(async () => (await failureOf(eu.manage('switch'))) === 'no error')
     await until(() => roleOf(eu) === 'standby')
     await us.close()
     const stuck = await until(async () => {
-      const said = await type(eu, 'region status --json', 1, asRoot).catch(() => undefined)
-      return said && type(eu, 'region status', 1, asRoot)
+      const said = await type(eu, 'region status --json', 1).catch(() => undefined)
+      return said && type(eu, 'region status', 1)
     })
-    await follow('Start its brokers', stuck, asRoot)
+    await follow('Start its brokers', stuck)
     await eu.write('orders', 10, 1)
     expect(await valuesOf(eu, 'orders')).to.deep.equal(range(11))
   })

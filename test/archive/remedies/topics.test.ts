@@ -215,8 +215,9 @@ describe('the remedies of a restore by name', () => {
 
   it('keep or let go what retention would delete, for that topic alone', async () => {
     await filled(one, 'lasting', 3, { 'retention.ms': '86400000' })
-    await one.admin.createTopic({ name: 'brief', configs: { 'retention.ms': '60000' } })
-    await one.write('brief', 0, 3, 0, () => ({ timestampMs: Date.now() - 55_000 }))
+    await filled(one, 'brief', 3, tiered)
+    await one.tier('brief', 3)
+    await one.admin.alterTopicConfig('brief', { 'retention.ms': '6000' })
     await Promise.all(['brief', 'lasting'].map((name) => one.admin.deleteTopic(name)))
     const said = await typeUntil(one, 'restore --topics brief,lasting --replace', 'would soon delete 100 %')
     await follow('To keep the records', said)
@@ -227,7 +228,7 @@ describe('the remedies of a restore by name', () => {
     await follow('To let them go', said)
     expect([await valuesOf(one, 'lasting'), configsOf(one, 'brief')]).to.deep.equal([
       range(3),
-      { 'retention.ms': '60000' },
+      { ...tiered, 'retention.ms': '6000' },
     ])
     expect((await type(one, 'restore --topics lasting --as other --config lsting:retention.ms=1', 1)).text).to.include(
       'names no topic of this restore',
