@@ -119,7 +119,7 @@ export function archiveProblemsOf(archive: ArchiveStatus, uptimeMs: number): Arc
   const what =
     role === 'standby'
       ? `This standby is ${span} behind the primary.`
-      : `The archive has had no whole point for ${span}, so newer records have no backup.`
+      : `The archive has had no whole point for ${span}, so newer records may have no backup.`
   const remedy =
     role === 'standby'
       ? "Check the primary's backups, and that this region can read peerArchiveUrl."

@@ -256,7 +256,7 @@ export const brokerConfigTable = {
   compactionBytesPerSecond: integerRow(64 * MiB, 65_536, anyBytes, 'bytes',
     'How much compaction may read and write per second, for all partitions together.', whileRunning),
   scrubIntervalMs: integerRow(7 * dayMs, 0, 365 * dayMs, 'ms',
-    'How often the broker reads and verifies all segments. 0 never does.', whileRunning),
+    'How often the broker reads and verifies all segments, and its part of the archive. 0 never does.', whileRunning),
   archiveUrl: stringRow('',
     'Where backups and tiered records go: a folder that all brokers share, or s3://BUCKET/PREFIX?region=REGION. '
     + 'Setting it turns backups on; see docs/operating/backups.md.'),
