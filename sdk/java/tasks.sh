@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The tasks of the Java SDK; see test/sdk/README.md. It needs JDK 17 and Maven, and the tests need openssl.
+# The tasks of the Java SDK; see test/sdk/README.md. It needs JDK 25 and Maven 3.10, and the tests need openssl.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 

@@ -151,12 +151,11 @@ public final class Admin {
       Function<String, CompletableFuture<Page>> fetch, String after, List<String> names) {
     return fetch
         .apply(after)
-        .thenCompose(
-            page -> {
-              names.addAll(page.names());
-              return page.next().isEmpty()
-                  ? CompletableFuture.completedFuture(List.copyOf(names))
-                  : collect(fetch, page.next(), names);
-            });
+        .thenCompose(page -> {
+          names.addAll(page.names());
+          return page.next().isEmpty()
+              ? CompletableFuture.completedFuture(List.copyOf(names))
+              : collect(fetch, page.next(), names);
+        });
   }
 }

@@ -40,7 +40,7 @@ final class BrokerSearch {
     for (int i = 0; i < addresses.size(); i++) {
       Address address = addresses.get(i);
       int leftCount = addresses.size() - i;
-      var unused =
+      var _ =
           check(address, overall == null ? Health.limit(connection.callDeadline()) : overall)
               .thenAccept(problem -> answers.add(new Answer(address, problem)));
       // A silent address holds up the next for its share of the time, and may still answer later.
@@ -92,18 +92,17 @@ final class BrokerSearch {
               }
             },
             connection.workers);
-    var unused =
+    var _ =
         health
-            .thenCompose(
-                problem -> {
-                  if (problem == null
-                      || problem.code() != Status.Code.UNAVAILABLE
-                      || deadline.isExpired()) {
-                    return health;
-                  }
-                  troubled.complete(null);
-                  return probed.handle((done, error) -> problem);
-                })
+            .thenCompose(problem -> {
+              if (problem == null
+                  || problem.code() != Status.Code.UNAVAILABLE
+                  || deadline.isExpired()) {
+                return health;
+              }
+              troubled.complete(null);
+              return probed.handle((done, error) -> problem);
+            })
             .thenAccept(result::complete);
     return result;
   }

@@ -44,13 +44,12 @@ public final class DurableStream {
     var request = settings.wire.toBuilder().setName(name).build();
     return connection
         .call(StreamServiceGrpc.getCreateStreamMethod(), request)
-        .thenApply(
-            answer -> {
-              if (!answer.getExisted()) {
-                raiseEpoch();
-              }
-              return StreamInfo.of(answer.getState());
-            });
+        .thenApply(answer -> {
+          if (!answer.getExisted()) {
+            raiseEpoch();
+          }
+          return StreamInfo.of(answer.getState());
+        });
   }
 
   /** Appends text. A JSON stream takes one value, or an array of messages. */
@@ -96,24 +95,22 @@ public final class DurableStream {
 
   private synchronized CompletableFuture<StreamInfo> enqueue(AppendStreamRequest.Builder request) {
     Map<String, String> context = connection.tracing.activeContext();
-    return connection.track(
-        () -> {
-          var append =
-              lastAppend.thenComposeAsync(previous -> send(request, context), connection.workers);
-          lastAppend =
-              append.exceptionally(
-                  error -> {
-                    raiseEpoch();
-                    Connection.LOG.log(
-                        WARNING,
-                        "An append to "
-                            + name.getPath()
-                            + " failed: "
-                            + Futures.unwrap(error).getMessage());
-                    return null;
-                  });
-          return append.thenApply(answer -> StreamInfo.of(answer.getState()));
-        });
+    return connection.track(() -> {
+      var append =
+          lastAppend.thenComposeAsync(previous -> send(request, context), connection.workers);
+      lastAppend =
+          append.exceptionally(error -> {
+            raiseEpoch();
+            Connection.LOG.log(
+                WARNING,
+                "An append to "
+                    + name.getPath()
+                    + " failed: "
+                    + Futures.unwrap(error).getMessage());
+            return null;
+          });
+      return append.thenApply(answer -> StreamInfo.of(answer.getState()));
+    });
   }
 
   private synchronized CompletableFuture<AppendStreamResponse> send(

@@ -183,7 +183,7 @@ public final class GroupReader implements Iterable<ReceivedRecord>, AutoCloseabl
 
   private @Nullable ReceivedRecord take(Object asker, long timeoutNanos)
       throws InterruptedException {
-    if (turn != null && holder == asker) {
+    if (turn != null && asker.equals(holder)) {
       turn.finish();
     } else {
       // An exception may have ended the loop that had the record.

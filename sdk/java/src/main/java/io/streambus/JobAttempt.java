@@ -22,15 +22,14 @@ final class JobAttempt {
     var timeout =
         new TimeoutException("the job took longer than its timeout of " + timeoutMs + " ms");
     var task =
-        new FutureTask<Boolean>(
-            () -> {
-              try {
-                handler.run();
-                return outcome.complete(null);
-              } catch (Throwable e) {
-                return outcome.complete(Futures.unwrap(e));
-              }
-            });
+        new FutureTask<Boolean>(() -> {
+          try {
+            handler.run();
+            return outcome.complete(null);
+          } catch (Throwable e) {
+            return outcome.complete(Futures.unwrap(e));
+          }
+        });
     threads.execute(task);
     return outcome
         .completeOnTimeout(timeout, timeoutMs, MILLISECONDS)

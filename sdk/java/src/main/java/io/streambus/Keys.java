@@ -38,11 +38,10 @@ public final class Keys {
     var request = GetKeyRequest.newBuilder().setTopic(topic).setKey(ByteString.copyFrom(key));
     return connection
         .call(KeyServiceGrpc.getGetKeyMethod(), request.build())
-        .thenApply(
-            answer ->
-                answer.hasRecord()
-                    ? Optional.of(new StoredRecord(answer.getRecord()))
-                    : Optional.empty());
+        .thenApply(answer ->
+            answer.hasRecord()
+                ? Optional.of(new StoredRecord(answer.getRecord()))
+                : Optional.empty());
   }
 
   /** Sets the record's key to its value. */

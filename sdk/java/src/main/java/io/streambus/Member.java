@@ -50,13 +50,12 @@ final class Member {
 
   synchronized ConsumeRequest joinRequest() {
     var request = join.toBuilder().setMemberId(id);
-    finished.forEach(
-        (partition, offset) ->
-            request
-                .addFinishedBuilder()
-                .setTopicId(partition.topicId())
-                .setPartition(partition.index())
-                .setNextOffset(offset));
+    finished.forEach((partition, offset) ->
+        request
+            .addFinishedBuilder()
+            .setTopicId(partition.topicId())
+            .setPartition(partition.index())
+            .setNextOffset(offset));
     return ConsumeRequest.newBuilder().setJoin(request).build();
   }
 
@@ -254,18 +253,17 @@ final class Member {
   }
 
   private void execute(Task task, Runnable then) {
-    workers.execute(
-        () -> {
-          handlerThreads.add(Thread.currentThread());
-          try {
-            task.run();
-          } catch (Throwable e) {
-            stop(e);
-          } finally {
-            handlerThreads.remove(Thread.currentThread());
-            then.run();
-          }
-        });
+    workers.execute(() -> {
+      handlerThreads.add(Thread.currentThread());
+      try {
+        task.run();
+      } catch (Throwable e) {
+        stop(e);
+      } finally {
+        handlerThreads.remove(Thread.currentThread());
+        then.run();
+      }
+    });
   }
 
   private synchronized void endHook() {

@@ -130,10 +130,8 @@ final class Producer implements AutoCloseable {
     if (!isTransactional()) {
       String what = failed.size() == 1 ? "A record" : failed.size() + " records";
       // The program's logger must not run under the lock: it may send records itself.
-      connection.workers.execute(
-          () ->
-              Connection.LOG.log(
-                  WARNING, what + " for " + topic + " failed: " + error.getMessage()));
+      connection.workers.execute(() ->
+          Connection.LOG.log(WARNING, what + " for " + topic + " failed: " + error.getMessage()));
     }
   }
 

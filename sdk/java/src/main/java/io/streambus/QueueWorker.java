@@ -182,7 +182,7 @@ public final class QueueWorker implements AutoCloseable {
       held++;
       running++;
     }
-    var unused = attempt.thenAccept(this::finish);
+    var _ = attempt.thenAccept(this::finish);
   }
 
   private void finish(Settlement settlement) {
@@ -238,7 +238,7 @@ public final class QueueWorker implements AutoCloseable {
             ? new UnaryCall<>(connection, QueueServiceGrpc.getRenewJobsMethod(), request.build())
                 .start()
             : CompletableFuture.completedFuture(null);
-    var unused =
+    var _ =
         renewed.whenComplete(
             (answer, error) -> connection.workers.schedule(RENEWAL_MS, this::renew));
   }
@@ -249,7 +249,7 @@ public final class QueueWorker implements AutoCloseable {
     while (!holds(ended)) {
       var call = new UnaryCall<>(connection, method, request);
       CompletableFuture<R> result = call.start();
-      var unused = result.whenComplete((answer, error) -> change(() -> {}));
+      var _ = result.whenComplete((answer, error) -> change(() -> {}));
       waitUntil(() -> result.isDone() || ended.getAsBoolean());
       if (call.cancel()) {
         break;

@@ -56,7 +56,7 @@ final class SilenceWatch {
     connection.workers.schedule(PING_PATIENCE_MS, () -> probe(route, others, verdict));
     var left = verdict.thenAccept(witness -> leave(route, witness));
     // One probe for each ping is enough.
-    var unused = CompletableFuture.allOf(ping, left).whenComplete((done, error) -> scheduleLook());
+    var _ = CompletableFuture.allOf(ping, left).whenComplete((done, error) -> scheduleLook());
   }
 
   /** A ping alone proves nothing: it may be behind a large request, or the network may be slow. */
@@ -81,14 +81,13 @@ final class SilenceWatch {
               connection.workers.schedule(leftMs, () -> verdict.complete(address));
             }
           };
-      var unused =
+      var _ =
           Health.check(new Connection.Route(0, address, channel, ""), inquiryDeadline())
-              .thenAccept(
-                  problem -> {
-                    if (problem == null && !closed.isDone()) {
-                      onServing.run();
-                    }
-                  });
+              .thenAccept(problem -> {
+                if (problem == null && !closed.isDone()) {
+                  onServing.run();
+                }
+              });
     }
   }
 

@@ -42,10 +42,9 @@ public final class Start {
   /** Begins at these offsets, by partition. Other partitions begin at their oldest record. */
   public static Start offsets(Map<Integer, Long> next) {
     var offsets = Offsets.newBuilder();
-    next.forEach(
-        (partition, offset) ->
-            offsets.putNext(
-                Check.atLeast("partition", partition, 0), Check.atLeast("offset", offset, 0)));
+    next.forEach((partition, offset) ->
+        offsets.putNext(
+            Check.atLeast("partition", partition, 0), Check.atLeast("offset", offset, 0)));
     return new Start(io.streambus.v1.Start.newBuilder().setOffsets(offsets));
   }
 }

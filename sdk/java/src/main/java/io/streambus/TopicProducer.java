@@ -318,7 +318,7 @@ final class TopicProducer {
     answeredNanos = System.nanoTime();
     completed = CompletableFuture.allOf(completed, connection.workers.completeAll(count, complete));
     while (!flushes.isEmpty() && flushes.getFirst().recordCount() <= settledCount()) {
-      var unused = completed.thenApply(flushes.remove().done()::complete);
+      var _ = completed.thenApply(flushes.remove().done()::complete);
     }
   }
 

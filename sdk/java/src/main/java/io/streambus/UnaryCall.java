@@ -65,16 +65,15 @@ final class UnaryCall<Q, R> {
       send(route);
       return;
     }
-    var unused =
+    var _ =
         Health.check(route, Health.limit(deadline))
-            .thenAccept(
-                problem -> {
-                  if (problem == null) {
-                    send(route);
-                  } else {
-                    retryOrFail(route, problem);
-                  }
-                });
+            .thenAccept(problem -> {
+              if (problem == null) {
+                send(route);
+              } else {
+                retryOrFail(route, problem);
+              }
+            });
   }
 
   private synchronized void send(Connection.Route route) {

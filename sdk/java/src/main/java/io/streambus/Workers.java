@@ -45,7 +45,7 @@ final class Workers implements Executor {
   }
 
   void schedule(long delayMs, Runnable task) {
-    var unused = timer.schedule(() -> execute(task), delayMs, MILLISECONDS);
+    var _ = timer.schedule(() -> execute(task), delayMs, MILLISECONDS);
   }
 
   /**
@@ -80,7 +80,7 @@ final class Workers implements Executor {
           }
           watch(drain, next, count);
         };
-    var unused = timer.schedule(look, STALL_MS, MILLISECONDS);
+    var _ = timer.schedule(look, STALL_MS, MILLISECONDS);
   }
 
   /** Gives running callbacks five seconds, unless the caller is one of them. */

@@ -36,15 +36,14 @@ class ConsumerTest extends BrokerFixture {
           .attempts(2)
           .backoff(PAUSE, PAUSE)
           .deadLetters(dead)
-          .run(
-              record -> {
-                seen.add(record.text() + record.attempt());
-                switch (record.text()) {
-                  case "bad" -> throw new AssertionError("😀".repeat(600));
-                  case "hopeless" -> throw new PermanentFailureException("no");
-                  default -> stop.run();
-                }
-              });
+          .run(record -> {
+            seen.add(record.text() + record.attempt());
+            switch (record.text()) {
+              case "bad" -> throw new AssertionError("😀".repeat(600));
+              case "hopeless" -> throw new PermanentFailureException("no");
+              default -> stop.run();
+            }
+          });
     }
     assertEquals(List.of("bad1", "bad2", "hopeless1", "good1"), seen);
     assertEquals(List.of("bad", "hopeless"), texts(dead));
@@ -60,13 +59,12 @@ class ConsumerTest extends BrokerFixture {
             .consumer(group, topic)
             .attempts(1)
             .deadLetters(topic(1))
-            .start(
-                record -> {
-                  if (record.offset() == 1) {
-                    consumer.get().close();
-                    throw new IOException("stopping");
-                  }
-                }));
+            .start(record -> {
+              if (record.offset() == 1) {
+                consumer.get().close();
+                throw new IOException("stopping");
+              }
+            }));
     consumer.join().await();
     assertEquals(1, committed(topic));
     assertEquals(List.of(), client.admin().describeGroup(group).join().memberIds());
@@ -82,16 +80,15 @@ class ConsumerTest extends BrokerFixture {
     client
         .consumer(group, topic)
         .concurrency(limit)
-        .run(
-            record -> {
-              peak.accumulateAndGet(running.incrementAndGet(), Math::max);
-              Thread.sleep(60); // The work of the handler.
-              running.decrementAndGet();
-              offsets.put(record.partition(), record.offset());
-              if (offsets.size() == 4) {
-                client.close();
-              }
-            });
+        .run(record -> {
+          peak.accumulateAndGet(running.incrementAndGet(), Math::max);
+          Thread.sleep(60); // The work of the handler.
+          running.decrementAndGet();
+          offsets.put(record.partition(), record.offset());
+          if (offsets.size() == 4) {
+            client.close();
+          }
+        });
     assertEquals(limit, peak.get());
     assertTrue(Collections.max(offsets.values()) < 499, offsets.toString());
   }
@@ -109,18 +106,17 @@ class ConsumerTest extends BrokerFixture {
           .maxBatchSize(8)
           .attempts(1)
           .deadLetters(dead)
-          .runBatches(
-              records -> {
-                var texts = records.stream().map(ReceivedRecord::text).toList();
-                sizes.add(texts.size());
-                if (texts.contains("0")) {
-                  throw new IOException("bad");
-                }
-                finished.addAll(texts);
-                if (texts.contains("19")) {
-                  stop.run();
-                }
-              });
+          .runBatches(records -> {
+            var texts = records.stream().map(ReceivedRecord::text).toList();
+            sizes.add(texts.size());
+            if (texts.contains("0")) {
+              throw new IOException("bad");
+            }
+            finished.addAll(texts);
+            if (texts.contains("19")) {
+              stop.run();
+            }
+          });
     }
     assertEquals(List.of(8, 4, 2, 1, 8, 8, 3), sizes);
     assertEquals(numbers(20).subList(1, 20), finished);

@@ -86,11 +86,10 @@ final class FakeBroker implements AutoCloseable {
     return ServerServiceDefinition.builder("grpc.health.v1.Health")
         .addMethod(
             check,
-            ServerCalls.asyncUnaryCall(
-                (request, responses) -> {
-                  responses.onNext(Int32Value.of(1));
-                  responses.onCompleted();
-                }))
+            ServerCalls.asyncUnaryCall((request, responses) -> {
+              responses.onNext(Int32Value.of(1));
+              responses.onCompleted();
+            }))
         .build();
   }
 

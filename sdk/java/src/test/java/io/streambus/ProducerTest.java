@@ -81,14 +81,13 @@ class ProducerTest extends BrokerFixture {
       var first = writer.send(topic, NewRecord.of("a"));
       var second = writer.send(topic, NewRecord.of("b"));
       var sum =
-          first.thenApply(
-              receipt -> {
-                long offsets =
-                    second.join().offset() + writer.send(topic, NewRecord.of("c")).join().offset();
-                writer.flush();
-                writer.close();
-                return offsets;
-              });
+          first.thenApply(receipt -> {
+            long offsets =
+                second.join().offset() + writer.send(topic, NewRecord.of("c")).join().offset();
+            writer.flush();
+            writer.close();
+            return offsets;
+          });
       relay.cut();
       assertEquals(3, sum.get());
     }

@@ -60,12 +60,11 @@ class RebalanceTest implements RebalanceListener {
             .consumer("g", "t")
             .concurrency(3)
             .rebalanceListener(listener)
-            .start(
-                record -> {
-                  events.add("record " + record.offset());
-                  permits.acquire();
-                  events.add("done");
-                });
+            .start(record -> {
+              events.add("record " + record.offset());
+              permits.acquire();
+              events.add("done");
+            });
     join("m");
     return consumer;
   }

@@ -112,7 +112,8 @@ class SendTimeoutTest {
   void boundsTheWaitForBufferSpace() throws Exception {
     var large = NewRecord.of(new byte[11 << 20]);
     var first = client.send("t", large);
-    var unused = CompletableFuture.allOf(client.send("t", large), client.send("t", large));
+    var _ = client.send("t", large);
+    var _ = client.send("t", large);
     assertFalse(timeoutOf(client.send("t", NewRecord.of("late"), SHORT)).mayBeStored());
     assertFalse(first.isDone());
     broker.produces.take().responses().onError(Status.NOT_FOUND.asException());

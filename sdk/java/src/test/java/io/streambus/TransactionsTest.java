@@ -20,19 +20,17 @@ class TransactionsTest extends BrokerFixture {
     assertThrows(
         IOException.class,
         () ->
-            transactions.run(
-                tx -> {
-                  tx.write(output, NewRecord.of("thrown"));
-                  throw new IOException();
-                }));
+            transactions.run(tx -> {
+              tx.write(output, NewRecord.of("thrown"));
+              throw new IOException();
+            }));
     assertFails(
         "UNKNOWN_TOPIC_OR_PARTITION",
         () ->
-            transactions.run(
-                tx -> {
-                  tx.write(output, NewRecord.of("refused"));
-                  var unused = tx.send(unique(), NewRecord.of("x"));
-                }));
+            transactions.run(tx -> {
+              tx.write(output, NewRecord.of("refused"));
+              var _ = tx.send(unique(), NewRecord.of("x"));
+            }));
     transactions.run(tx -> tx.write(output, NewRecord.of("b")));
     assertEquals(List.of("a", "b"), first(output, 2));
   }
@@ -70,11 +68,10 @@ class TransactionsTest extends BrokerFixture {
       assertFails(
           "TRANSACTION_OUTCOME_UNKNOWN",
           () ->
-              doomed.run(
-                  tx -> {
-                    tx.send(output, NewRecord.of("a")).join();
-                    relay.goDown();
-                  }));
+              doomed.run(tx -> {
+                tx.send(output, NewRecord.of("a")).join();
+                relay.goDown();
+              }));
       assertFails("TRANSACTION_OUTCOME_UNKNOWN", () -> doomed.run(tx -> {}));
     }
   }

@@ -41,7 +41,7 @@ record Bench(String topic, int count, int valueBytes) {
       double seconds =
           measure(
               (key, value) -> {
-                var unused =
+                var _ =
                     producer.send(
                         new ProducerRecord<>(topic, key, value),
                         (place, error) -> failure.compareAndSet(null, error));

@@ -137,22 +137,16 @@ public final class Driver {
       int number = count++;
       String[] fields = line.split(" ", 2);
       var record = NewRecord.of(fields[0], fields.length > 1 ? fields[1] : "");
-      var unused =
+      var _ =
           client
               .send(topic, record)
-              .whenComplete(
-                  (receipt, error) -> {
-                    OUT.println(
-                        error instanceof StreamBusException e
-                            ? "failed " + number + " " + e.name()
-                            : "stored "
-                                + number
-                                + " "
-                                + receipt.partition()
-                                + " "
-                                + receipt.offset());
-                    printed.release();
-                  });
+              .whenComplete((receipt, error) -> {
+                OUT.println(
+                    error instanceof StreamBusException e
+                        ? "failed " + number + " " + e.name()
+                        : "stored " + number + " " + receipt.partition() + " " + receipt.offset());
+                printed.release();
+              });
     }
     printed.acquireUninterruptibly(count);
   }
