@@ -112,8 +112,8 @@ export const differences: readonly Difference[] = [
   {
     subject: 'Expiry',
     behaviour:
-      'Retention counts from the write, and waits for open transactions and share groups. Tombstones wait for groups. ' +
-      'Offsets stay, so `offsets.retention.minutes` reads as 100 years.',
+      'Retention counts from the write, and waits for open transactions and share groups. ' +
+      'Tombstones wait for groups. Offsets stay, so `offsets.retention.minutes` reads as 100 years.',
     reason: 'The [defaults](#safer-than-kafka) delete only what you meant to expire.',
     lines: [/configs\[offsets\.retention\.minutes\]\.value: Kafka 10080, StreamBus 52560000$/],
   },
