@@ -8,6 +8,9 @@ out=$(cd "$(dirname "$1")" && pwd)/$(basename "$1")
 work=${2:-$(mktemp -d)}
 cp -r "$here/go" "$here/twin" "$work/"
 cd "$work/go"
+# A newer Go would ignore the line `toolchain`, and give other bytes.
+GOTOOLCHAIN=$(sed -n 's/^toolchain //p' go.mod)
+export GOTOOLCHAIN
 
 # etcd's source as the checksum in go.sum proves it.
 version=$(sed -n 's|^	go.etcd.io/raft/v3 ||p' go.mod)

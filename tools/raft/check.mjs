@@ -70,7 +70,7 @@ function write(workFolder) {
 
 /** etcd's packages with the twin in place, each test binary run by node:wasi. */
 function conformance(workFolder) {
-  if (!hasGo()) return fail("etcd's tests need Go 1.21 or newer: https://go.dev/dl/")
+  if (!hasGo()) return fail("etcd's tests need Go 1.27: https://go.dev/dl/")
   if (build(workFolder) === undefined) return fail('the build failed')
   const folder = join(workFolder, 'raft')
   const modFile = join(folder, 'go.mod')
