@@ -4,7 +4,7 @@
 #
 # It listens on all addresses of the container and brings neither certificates nor tokens, so it ends at once and says
 # what to pass; docs/operating/operations.md shows it, docker-compose.yml is an example for one machine.
-ARG NODE_IMAGE=docker.io/library/node:24-bookworm-slim
+ARG NODE_IMAGE=docker.io/library/node:26-bookworm-slim
 
 FROM ${NODE_IMAGE} AS build
 WORKDIR /build

@@ -15,7 +15,7 @@ import { runBenchmark } from './runner/run-benchmark.js'
 
 type Command = readonly [about: string, run: (args: readonly string[]) => number | Promise<number>]
 
-const shortRows = 'produce-100,consume-100-decoded,rate-10k-p1,one-at-a-time,sink-uws,raw-journal-10k'
+const shortRows = 'produce-100,consume-100-decoded,rate-10k-p1,one-at-a-time,sink-ws,raw-journal-10k'
 const shortTimes = '--rounds 1 --seconds 0.4 --warm-up 0.2 --warm-limit 1'
 const shortArgs = `--only ${shortRows} --subjects streambus,streambus-ws,machine ${shortTimes}`
 

@@ -4,25 +4,16 @@
  */
 
 /** Keep equal to `engines.node` in package.json; test/tidy compares them. */
-export const suitableVersions = '>=20.19 <21 || >=22.12'
+export const suitableVersions = '>=26'
 
-/** @returns {boolean} whether a version such as `v22.12.0` is suitable */
+/** @returns {boolean} whether a version such as `v26.1.0` is suitable */
 export function isSuitable(version) {
-  const parts = version.replace(/^v/, '').split('.')
-  const major = Number(parts[0])
-  const minor = Number(parts[1])
-  if (major === 20) return minor >= 19
-  if (major === 22) return minor >= 12
-  return major > 22
+  return parseInt(version.replace(/^v/, ''), 10) >= 26
 }
 
 /** Ends the process with exit code 1 when the running Node.js is unsuitable. */
 export function refuseUnsuitableNode() {
   if (isSuitable(process.version)) return
-  console.error(
-    'StreamBus needs Node.js 20.19 or newer of 20, 22.12 or newer of 22, or a later version; this is ' +
-      process.version +
-      '.',
-  )
+  console.error('StreamBus needs Node.js 26 or later; this is ' + process.version + '.')
   process.exit(1)
 }

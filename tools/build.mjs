@@ -295,12 +295,14 @@ const clientBundles = {
     plugins: [inlinedTables, errorsOf('./browser.js'), markPrivateNames, loadedLater],
   },
   flow: {
+    target: forBrowsers.target,
     entryPoints: { 'client/flow': 'src/client/flow/index.ts' },
     plugins: [inlinedTables, errorsOf('./index.js')],
     minifySyntax: true,
   },
   // One file serves Node.js and pages: the package's own name leads to the right client in both.
   schemas: {
+    target: forBrowsers.target,
     entryPoints: { 'client/schemas': 'src/client/schemas/index.ts' },
     external: ['@bufbuild/protobuf', '@cfworker/json-schema'],
     plugins: [errorsOf('streambus-client')],
@@ -388,7 +390,7 @@ const common = {
   absWorkingDir: root,
   platform: 'node',
   format: 'esm',
-  target: 'node20',
+  target: 'node26',
   sourcemap: true,
   logLevel: 'warning',
 }

@@ -31,7 +31,7 @@ const checks = {
 /** dependency-cruiser is content with nothing to look at, so the count of modules is checked as well. */
 function checkFolderRules() {
   const args = ['--config', '.dependency-cruiser.cjs', '--output-type', 'json', ...existing(codeFolders)]
-  const { output } = runPackage('dependency-cruiser/bin/dependency-cruise.mjs', args)
+  const { output } = runPackage('dependency-cruiser/bin/dependency-cruiser.mjs', args)
   if (!output.startsWith('{')) return { passed: false, output }
   const { summary } = JSON.parse(output)
   const lines = summary.violations.map(({ rule, from, to, cycle }) => {

@@ -21,7 +21,7 @@ const threads = [
     source: 'src/client/platform/node-heartbeats.ts',
     target: 'src/client/platform/node-thread-source.generated.ts',
     name: 'nodeHeartbeats',
-    options: { platform: 'node', format: 'cjs', target: 'node20' },
+    options: { platform: 'node', format: 'cjs', target: 'node26' },
   },
 ]
 

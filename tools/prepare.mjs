@@ -5,7 +5,7 @@
  * Plain JavaScript with Node's own modules only: it runs before anything is installed.
  */
 import { spawnSync } from 'node:child_process'
-import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import { hasDevelopmentPackages, isBuildStale, isInstallStale } from './stale.mjs'
@@ -42,7 +42,7 @@ const pollMs = 200
 /** Returns when no other process installs or builds here; a file with our process id then keeps others waiting. */
 function waitForOthers() {
   mkdirSync(dirname(turnFile), { recursive: true })
-  for (let isTold = false; ; ) {
+  for (let isTold = false; ;) {
     try {
       return writeFileSync(turnFile, String(process.pid), { flag: 'wx' })
     } catch (error) {
@@ -89,18 +89,13 @@ export function install(wanted) {
   const isAddition = existsSync(join(root, 'node_modules/.package-lock.json'))
   const command = isAddition ? ['install', '--no-save'] : ['ci']
   runNpm([...command, ...options])
-  removeOtherPlatforms()
+  removeUnusableBinaries()
 }
 
-/** uWebSockets.js brings the binaries of all platforms, some of them twice: 113 MB, of which we load 7. */
-function removeOtherPlatforms() {
-  const folder = join(root, 'node_modules/uWebSockets.js')
-  const binaries = join(folder, 'binaries')
-  if (!existsSync(binaries)) return
-  rmSync(join(folder, 'dist'), { recursive: true, force: true })
-  for (const name of readdirSync(binaries)) {
-    if (!name.startsWith(`uws_${process.platform}_${process.arch}_`)) rmSync(join(binaries, name))
-  }
+/** The pinned uWebSockets.js brings 113 MB of binaries, none of them for Node.js 26. */
+function removeUnusableBinaries() {
+  for (const name of ['binaries', 'dist'])
+    rmSync(join(root, 'node_modules/uWebSockets.js', name), { recursive: true, force: true })
 }
 
 function buildStale(targets) {

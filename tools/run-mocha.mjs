@@ -15,9 +15,6 @@ const pollMs = 250
 /** The folders of test/ that `npm test` runs. */
 export const quickSuites = ['unit', 'scenario', 'concurrency', 'tidy']
 
-/** The folders that `npm run test:nodes` runs on the other lines of Node.js. */
-export const suites = [...quickSuites, 'docs', 'slow']
-
 /** These folders of test/ hold what tests use, and nothing to run. */
 const helperFolders = ['support', 'vectors']
 
@@ -83,18 +80,18 @@ function addResults(sum, results) {
  * Runs tests in some processes at a time, the longest first. Tests often wait for processes, sockets and timers, so
  * another process starts whenever the machine has time to spare. Starting more would only slow them all down. The
  * output of processes with failures comes last.
- * @param {{ specs: string[], args?: string[], node?: string }} options as for `runMocha`
+ * @param {{ specs: string[], args?: string[] }} options as for `runMocha`
  * @returns {Promise<Results>} the sums
  */
-export async function runInLanes({ specs, args, node }) {
+export async function runInLanes({ specs, args }) {
   const [{ groupsOf, readFileSeconds }, { hasSpareTime }] = await Promise.all([built.groups(), built.spareTime()])
   const waiting = groupsOf(specs, readFileSeconds(secondsFile))
-  if (waiting.length === 1) return runMocha({ specs, args, node })
+  if (waiting.length === 1) return runMocha({ specs, args })
   const sum = noResults()
   let failures = ''
   const runGroup = async (group) => {
     let output = ''
-    const results = await runMocha({ specs: group, args, node, onOutput: (text) => (output = text) })
+    const results = await runMocha({ specs: group, args, onOutput: (text) => (output = text) })
     addResults(sum, results)
     if (results.failed > 0) failures += output
     // With --grep, many processes have no test to run.
@@ -117,15 +114,15 @@ export async function runInLanes({ specs, args, node }) {
 let runCount = 0
 
 /**
- * @param {{ specs: string[], args?: string[], node?: string, onOutput?: (text: string) => void }} options
- *   `specs`: files or globs below build/; `node`: the binary to run them with; `onOutput`: gets the output at the end
+ * @param {{ specs: string[], args?: string[], onOutput?: (text: string) => void }} options
+ *   `specs`: files or globs below build/; `onOutput`: gets the output at the end
  * @returns {Promise<Results>} a process that broke counts as one failure more
  */
-export async function runMocha({ specs, args = [], node = process.execPath, onOutput }) {
+export async function runMocha({ specs, args = [], onOutput }) {
   const path = join(root, 'build', `test-results-${process.pid}-${runCount++}.json`)
   mkdirSync(join(root, 'build'), { recursive: true })
   rmSync(path, { force: true })
-  const mocha = join(root, 'node_modules/mocha/bin/_mocha')
+  const mocha = join(root, 'node_modules/mocha/bin/mocha.js')
   const reporter = join(root, 'tools/mocha-reporter.cjs')
   // A file, not a pipe: a process that a test left behind would hold a pipe open.
   const output = onOutput ? openSync(`${path}.out`, 'w') : undefined
@@ -136,10 +133,10 @@ export async function runMocha({ specs, args = [], node = process.execPath, onOu
   // of test/compat and test/kafka connect to other machines.
   const { NODE_EXTRA_CA_CERTS: _, ...withoutCertificates } = process.env
   const inherited = isOf('compat|kafka') ? process.env : withoutCertificates
-  const child = spawn(node, [mocha, '--reporter', reporter, ...patience, ...args, ...specs], {
+  const child = spawn(process.execPath, [mocha, '--reporter', reporter, ...patience, ...args, ...specs], {
     cwd: root,
     stdio: onOutput ? ['ignore', output, output] : 'inherit',
-    // From Node.js 22 on, the cache saves each broker that a test starts a quarter of its start.
+    // The cache saves each broker that a test starts a quarter of its start.
     env: { NODE_COMPILE_CACHE: join(root, 'build/compile-cache'), ...inherited, STREAMBUS_TEST_RESULTS: path },
   })
   const exit = await waitForExit(child, path)

@@ -1,5 +1,5 @@
 # Runs the parts of tools/ci/part-table.ts as parallel jobs. A push or a pull request runs what it can affect; the
-# nightly run and a release tag run everything. The other lines of Node.js run `npm test` alone.
+# nightly run and a release tag run everything.
 name: ci
 
 on:
@@ -33,7 +33,7 @@ jobs:
           fetch-depth: 0
       - uses: actions/setup-node@49933ea5288caeca8642d1e84afbd3f7d6820020 # v4.4.0
         with:
-          node-version: 20
+          node-version: 26
           cache: npm
       - id: plan
         env:
@@ -62,7 +62,7 @@ jobs:
           fetch-depth: 0
       - uses: actions/setup-node@49933ea5288caeca8642d1e84afbd3f7d6820020 # v4.4.0
         with:
-          node-version: 20
+          node-version: 26
           cache: npm
       - uses: actions/setup-go@d35c59abb061a4a6fb18e82ac0862c26744d6ab5 # v5.5.0
         with:
@@ -90,21 +90,3 @@ jobs:
         run: |
           "$CONDA/bin/conda" create --yes --prefix "$RUNNER_TEMP/mamba" --override-channels --channel conda-forge micromamba=2.9.0
           sudo --preserve-env env "PATH=$PATH:$RUNNER_TEMP/mamba/bin" .ci/run --job "$JOB" "$SCOPE"
-
-  other-lines:
-    name: npm test on Node.js ${{ matrix.node }}
-    runs-on: ubuntu-24.04
-    timeout-minutes: 20
-    strategy:
-      fail-fast: false
-      matrix:
-        node: [22, 24, 26]
-    steps:
-      - uses: actions/checkout@11bd71901bbe5b1630ceea73d27597364c9af683 # v4.2.2
-        with:
-          persist-credentials: false
-      - uses: actions/setup-node@49933ea5288caeca8642d1e84afbd3f7d6820020 # v4.4.0
-        with:
-          node-version: ${{ matrix.node }}
-          cache: npm
-      - run: npm test

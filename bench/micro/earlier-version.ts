@@ -41,7 +41,7 @@ export async function buildCases(commit: string, folder: string): Promise<string
     outbase: '.',
     platform: 'node',
     format: 'esm',
-    target: 'node20',
+    target: 'node26',
   })
   return join(folder, 'build/bench/micro')
 }

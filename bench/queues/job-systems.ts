@@ -13,7 +13,7 @@ import { startBrokerOf } from '../single/streambus.js'
 import { runTool } from '../support/processes.js'
 import { ServerProcess } from '../support/server-process.js'
 
-export const bullVersion = '6.9.0'
+export const bullVersion = '6.9.14'
 const bullPackages = [`bullmq@${bullVersion}`, 'ioredis@6.2.0']
 
 export interface JobValue {

@@ -105,7 +105,7 @@ function sharesOf({ load, figures }: LoadRow): Share[] {
   return 'flush' in load ? (load.flush === 'commit' ? writeShares : readShares)(load.recordBytes) : []
 }
 
-/** The front end `ws` is compared with `uws` in the same round. */
+/** The front end `ws` is compared with the default in the same round. That is `uws` if it is installed. */
 function aimsOnWs({ subjects, figures }: LoadRow): Aim[] {
   const onWs = { subject: 'streambus-ws', over: { subject: 'streambus' } }
   if (!subjects.includes('streambus-ws')) return []
@@ -191,7 +191,7 @@ function ownSubject(id: string, { folder }: Places, given: Options): Subject {
   return new StreamBus({
     root: checkoutOf(id),
     folder: mkdtempSync(join(folder, 'own-')),
-    frontEnd: originalOf(id) === 'streambus-ws' ? 'ws' : 'uws',
+    frontEnd: originalOf(id) === 'streambus-ws' ? 'ws' : 'auto',
     address: (id === 'streambus' && given.streambus) || undefined,
     crashGigabytes: given['crash-gigabytes'],
     fillSeconds: given.seconds < 1 ? 1 : 3,

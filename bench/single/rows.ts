@@ -2,18 +2,12 @@
  * The one table of what `npm run bench -- single` measures: each row's load, who is measured with it, and its aims.
  * Runs on: main, and tests. Touches: nothing.
  */
+import { uwsBinaryPath } from '#src/broker/gateway/uws-transport.js'
 import { latencyShares } from '../limits/shares.js'
 import type { Aim, Share } from '../runner/benchmark.js'
 
 export type SubjectId =
-  | 'streambus'
-  | 'streambus-ws'
-  | 'kafka'
-  | 'kafka-large'
-  | 'kafka-synced'
-  | 'nats'
-  | 'nats-synced'
-  | 'machine'
+  'streambus' | 'streambus-ws' | 'kafka' | 'kafka-large' | 'kafka-synced' | 'nats' | 'nats-synced' | 'machine'
 export type RowId = string
 
 /** What is sent. Every subject that can is driven with the same. */
@@ -104,7 +98,7 @@ const ownMaximum = (row: RowId) => ({ row })
 /** What this machine allows: its disk, and its loopback. Only the lower one can be met. */
 const sharesOfLimits: readonly Aim[] = [
   { figure: 'mebibytesPerSecond', atLeast: 0.8, over: { row: 'raw-segment', subject: 'machine' } },
-  { figure: 'mebibytesPerSecond', atLeast: 0.8, over: { row: 'sink-uws', subject: 'machine' } },
+  { figure: 'mebibytesPerSecond', atLeast: 0.8, over: { row: 'sink-ws', subject: 'machine' } },
 ]
 
 const throughputRows: readonly Row[] = [
@@ -351,7 +345,9 @@ const sink = { what: 'sink', batchBytes: 262_144, recordBytes: 100 } as const
 
 const limitRows: readonly Row[] = [
   limitRow('loopback', 'one TCP connection over loopback', { what: 'loopback' }, ['mebibytesPerSecond']),
-  limitRow('sink-uws', 'WebSocket sink on uws, same frames', { ...sink, frontEnd: 'uws' }, sinkFigures),
+  ...(uwsBinaryPath() === undefined
+    ? []
+    : [limitRow('sink-uws', 'WebSocket sink on uws, same frames', { ...sink, frontEnd: 'uws' }, sinkFigures)]),
   limitRow('sink-ws', 'WebSocket sink on ws, same frames', { ...sink, frontEnd: 'ws' }, sinkFigures),
   limitRow(
     'raw-journal',

@@ -36,7 +36,7 @@ const besidesSeconds = 60
 export interface StreamBusOptions {
   readonly root: string
   readonly folder: string
-  readonly frontEnd: 'uws' | 'ws'
+  readonly frontEnd: 'auto' | 'ws'
   /** HOST:PORT of one that runs already. */
   readonly address: string | undefined
   readonly crashGigabytes: number

@@ -107,7 +107,7 @@ async function startServer({ root, folder }: Places, subject: string, readerCoun
   const data = mkdtempSync(join(folder, 'data-'))
   if (subject !== 'reference') {
     return startBrokerOf(root, data, {
-      STREAMBUS_FRONT_END: subject === 'streambus' ? 'uws' : 'ws',
+      STREAMBUS_FRONT_END: subject === 'streambus' ? 'auto' : 'ws',
       STREAMBUS_MAX_CONNECTIONS: String(2 * readerCount + 10_000),
     })
   }

@@ -96,7 +96,7 @@ export function answers(port: number, probe: Probe, host = '127.0.0.1'): Promise
     socket.once('connect', () => socket.write(probe.question))
     socket.once('error', () => finish(false))
     socket.once('close', () => finish(false))
-    socket.on('data', (bytes) => {
+    socket.on('data', (bytes: Buffer) => {
       answer = Buffer.concat([answer, bytes])
       if (probe.isReady(answer)) finish(true)
     })

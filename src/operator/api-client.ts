@@ -2,7 +2,6 @@
  * The official Kubernetes client, with time limits, lasting connections and subresources.
  * Runs on: the operator. Touches: the API server.
  */
-import type { Agent } from 'node:http'
 import { KubeConfig } from '@kubernetes/client-node/dist/config.js'
 import { HttpMethod, type RequestContext, type ResponseContext } from '@kubernetes/client-node/dist/gen/http/http.js'
 import { of } from '@kubernetes/client-node/dist/gen/rxjsStub.js'
@@ -25,7 +24,7 @@ interface Call {
 
 /** Exchanges plain JSON. The client's serializer would drop the fields of a podTemplate that it doesn't know. */
 class JsonApi extends KubernetesObjectApi {
-  private agent: Agent | undefined
+  private dispatcher: ReturnType<RequestContext['getDispatcher']>
 
   constructor(configuration: ConstructorParameters<typeof KubernetesObjectApi>[0]) {
     super(configuration)
@@ -45,9 +44,11 @@ class JsonApi extends KubernetesObjectApi {
       return await this.requestPromise<Answer>(request)
     } catch (error) {
       if (error instanceof ApiError || !(error instanceof Error)) throw error
-      // The next agent reads the cluster's authority again.
-      this.agent = undefined
-      const cause = error.name === 'AbortError' ? `no answer in ${timeoutMs / 1000} s` : error.message
+      // The next dispatcher reads the cluster's authority again.
+      this.dispatcher = undefined
+      // fetch says only that it failed, and gives the reason as the cause.
+      const { message } = error.cause instanceof Error ? error.cause : error
+      const cause = error.name === 'TimeoutError' ? `no answer in ${timeoutMs / 1000} s` : message
       throw new ApiError(0, `the request to the API server failed: ${cause}`)
     }
   }
@@ -59,8 +60,8 @@ class JsonApi extends KubernetesObjectApi {
   }
 
   private prepared(request: RequestContext): RequestContext {
-    this.agent ??= Object.assign(request.getAgent()!, { keepAlive: true })
-    request.setAgent(this.agent)
+    this.dispatcher ??= request.getDispatcher()
+    if (this.dispatcher !== undefined) request.setDispatcher(this.dispatcher)
     request.setHeaderParam('User-Agent', fieldManager)
     request.setSignal(AbortSignal.timeout(timeoutMs))
     return request

@@ -124,7 +124,7 @@ describe('a shared registry', () => {
     const tests = ['protobuf', 'json-schema', 'stored-registry'].map(
       (name) => `build/test/unit/schemas/${name}.test.js`,
     )
-    const mocha = ['node_modules/mocha/bin/_mocha', '--no-config', '--timeout', '60000']
+    const mocha = ['node_modules/mocha/bin/mocha.js', '--no-config', '--timeout', '60000']
     const args = ['--disallow-code-generation-from-strings', ...mocha, ...tests]
     expect(execFileSync(process.execPath, args, { encoding: 'utf8' })).to.match(/\d\d passing/)
   })

@@ -15,6 +15,7 @@ import { connect } from '#src/client/index.js'
 import { signTicket, ticketKeyOf, type TicketOptions } from '#src/client/sign-ticket.js'
 import { createToken } from '#src/broker/gateway/token-hashing.js'
 import { until } from '../support/cluster-fixture.js'
+import { frontEnds } from '../support/gateway-fixture.js'
 import { Random } from '../../bench/support/random.js'
 import { streamEvents } from '../support/stream-events.js'
 
@@ -29,7 +30,7 @@ const ticket = async (options: Partial<TicketOptions>): Promise<Headers> => ({
   authorization: `Bearer ${await signTicket({ token, prefix: 'users/1/', may: streamRights, ...options })}`,
 })
 
-for (const frontEnd of ['uws', 'ws'] as const) {
+for (const frontEnd of frontEnds) {
   describe(`stream routes on ${frontEnd}`, () => {
     let dataFolder: string
     let broker: Broker

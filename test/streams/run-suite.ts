@@ -1,5 +1,5 @@
 /**
- * `npm run test:streams`: the conformance suite of Durable Streams, on both front ends and on three brokers.
+ * `npm run test:streams`: the conformance suite of Durable Streams, on each installed front end and on three brokers.
  * Runs on: a process of its own. Touches: broker and vitest processes, a temporary folder.
  */
 import { spawn } from 'node:child_process'
@@ -8,11 +8,12 @@ import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { installedProject } from '../../bench/support/installed-project.js'
+import { frontEnds } from '../support/gateway-fixture.js'
 import { checkOptions, chosenOption, endWith } from '../support/options.js'
 import { electionConfig } from '../support/test-clusters.js'
 import { type Brokers, oneBroker, threeBrokers } from './brokers.js'
 
-const targets = ['uws', 'ws', 'cluster'] as const
+const targets = [...frontEnds, 'cluster'] as const
 type Target = (typeof targets)[number]
 /** Three cases last as long as a long poll. */
 const config = { maxFetchWaitMs: 2000, ...electionConfig({}) }

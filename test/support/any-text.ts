@@ -2,7 +2,7 @@
  * Strings of any characters, for properties.
  * Runs on: the test process.
  */
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 
 /**
  * What `fc.string({ unit: 'binary' })` gives, which first makes a table of all 1,112,064 characters: that takes longer

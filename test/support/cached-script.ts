@@ -1,5 +1,5 @@
 /**
- * Runs a script with the code that V8 compiled for an earlier process or thread. Node.js 20 has no such cache.
+ * Runs a script with the code that V8 compiled for an earlier process or thread.
  * Runs on: the processes and threads that tests start. Touches: build/test/programs, which each build empties.
  */
 

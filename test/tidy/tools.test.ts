@@ -13,7 +13,7 @@ const allowed: Readonly<Record<string, string>> = {
     build.mjs bundled-packages.mjs check.mjs cluster.mjs complete-lock.mjs demo.mjs
     generate-codecs.mjs generate-docs.mjs generate-threads.mjs licenses.mjs make-data-vector.mjs mocha-reporter.cjs
     mocha-setup.mjs prepare.mjs run-mocha.mjs short-private-names.mjs stale.mjs start.mjs
-    swallowed-options.mjs terminal-picture.mjs test-nodes.mjs test.mjs typecheck.mjs`,
+    swallowed-options.mjs terminal-picture.mjs test.mjs typecheck.mjs`,
   'tools/docs': `
     http-page.mjs kafka-apis.mjs markdown.mjs protocol-examples.mjs protocol-pages.mjs`,
   'tools/executable': `

@@ -502,13 +502,6 @@ export const parts: readonly Part[] = [
     steps: { busy: ['npm run test:containers'] },
   },
   {
-    name: 'nodes',
-    job: 'packages',
-    when: 'occasional',
-    paths: [...manifests, 'tools/test-nodes.mjs', 'bin/node-version.js'],
-    steps: { busy: ['npm run test:nodes -- --short'] },
-  },
-  {
     name: 'packages',
     job: 'packages',
     when: 'occasional',

@@ -695,8 +695,8 @@ export const limitTable: Readonly<Record<string, readonly LimitRow[]>> = {
     },
     {
       what: 'Cancelled calls of one connection, also in HTTP/2',
-      limit: `${count(resetOptions.streamResetRate)} a second; on Node.js 20, 1,000 and then 33 a second`,
-      effect: 'The broker closes the connection. On Node.js 20 its open calls finish, and an SDK goes on with a new one.',
+      limit: `${count(resetOptions.streamResetRate)} a second`,
+      effect: 'The broker closes the connection.',
       test: 'unit/grpc/connections.test.ts > lets a client cancel many calls',
     },
     {

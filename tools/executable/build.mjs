@@ -3,7 +3,7 @@
  * else on the machine that it runs on but the C library. Node.js calls this a single executable application (SEA).
  */
 import { spawnSync } from 'node:child_process'
-import { chmodSync, copyFileSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import { mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { brotliDecompressSync } from 'node:zlib'
@@ -15,7 +15,6 @@ import { findNatives, missingNatives } from './natives.mjs'
 
 const workFolder = join(root, 'build/executable')
 const mainScript = 'main.js'
-const blob = 'streambus.blob'
 
 const entryPoints = {
   main: 'tools/executable/embedded/main.mjs',
@@ -33,9 +32,6 @@ const entryPoints = {
   'workers/jobs': 'workers/jobs/main.ts',
   'workers/load': 'src/tools/bench/thread/main.ts',
 }
-
-/** Node.js finds the code by this mark in its own file. */
-const fuse = 'NODE_SEA_FUSE_fce680ab2cc467b6e072b8b5df1996b2'
 
 /** @returns {Promise<string>} the path of the executable */
 export async function buildExecutable(folder = join(root, 'release')) {
@@ -68,20 +64,22 @@ export async function buildExecutable(folder = join(root, 'release')) {
 
 /** Relative names: those of this machine would be in the executable's stack traces. */
 function joinWithNode(assets, folder) {
-  const settings = { main: mainScript, output: blob, assets, disableExperimentalSEAWarning: true, useCodeCache: true }
-  writeFileSync(join(workFolder, 'sea.json'), JSON.stringify(settings, null, 2))
-  runNode(['--experimental-sea-config', 'sea.json'])
   mkdirSync(folder, { recursive: true })
   const executable = join(folder, process.platform === 'win32' ? 'streambus.exe' : 'streambus')
   rmSync(executable, { force: true })
-  copyFileSync(process.execPath, executable)
-  chmodSync(executable, 0o755)
-  const postject = join(root, 'node_modules/postject/dist/cli.js')
-  runNode([postject, executable, 'NODE_SEA_BLOB', blob, '--sentinel-fuse', fuse])
+  const settings = {
+    main: mainScript,
+    output: executable,
+    assets,
+    disableExperimentalSEAWarning: true,
+    useCodeCache: true,
+  }
+  writeFileSync(join(workFolder, 'sea.json'), JSON.stringify(settings, null, 2))
+  runNode(['--build-sea', 'sea.json'])
   return executable
 }
 
-/** What it prints is told when it fails only: postject warns of sections that mean nothing here. */
+/** Shows the output only if Node.js fails. */
 function runNode(args) {
   const { status, stdout, stderr } = spawnSync(process.execPath, args, { cwd: workFolder, encoding: 'utf8' })
   if (status !== 0) throw new Error(`node ${args.join(' ')} failed:\n${stdout}${stderr}`)

@@ -62,7 +62,7 @@ export async function bundleScripts(entryPoints) {
     metafile: true,
     platform: 'node',
     format: 'cjs',
-    target: 'node20',
+    target: 'node26',
     logLevel: 'warning',
     external,
     plugins: [embedded],

@@ -16,7 +16,7 @@ const candidates = [
   {
     name: 'uws',
     folder: 'node_modules/uWebSockets.js',
-    file: `binaries/uws_${platform}_${arch}_${versions.modules}.node`,
+    file: `uws_${platform}_${arch}_${versions.modules}.node`,
     without: 'the WebSocket server is ws',
   },
   {
@@ -42,12 +42,6 @@ const candidates = [
     folder: `node_modules/@antoniomuso/lz4-napi-${platform}-${arch}${libc}`,
     file: `lz4-napi.${platform}-${arch}${libc}.node`,
     without: 'records packed with lz4 can not be read',
-  },
-  {
-    name: 'zstd',
-    folder: `node_modules/@toondepauw/node-zstd-${platform}-${arch}${libc}`,
-    file: `node-zstd.${platform}-${arch}${libc}.node`,
-    without: 'records packed with zstd can be read only if this Node.js has zstd',
   },
   {
     name: 'bufferutil',

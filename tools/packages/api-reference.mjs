@@ -43,9 +43,9 @@ export async function renderReference() {
 async function readModules(files) {
   const tsconfig = join(workFolder, 'tsconfig.json')
   const compilerOptions = {
-    target: 'es2022',
+    target: 'es2025',
     module: 'nodenext',
-    lib: ['es2022', 'esnext.disposable'],
+    lib: ['es2025', 'esnext.disposable'],
     types: ['node'],
     strict: true,
     noEmit: true,

@@ -46,7 +46,7 @@ const viteConfig = (format: string, extension: string): object => {
   return { ssr: { noExternal: true }, build: { rolldownOptions: { output } } }
 }
 const configs = {
-  'webpack-esm.mjs': { target: 'node20', experiments: { outputModule: true }, output: { module: true } },
+  'webpack-esm.mjs': { target: 'node26', experiments: { outputModule: true }, output: { module: true } },
   'vite-cjs.mjs': viteConfig('cjs', 'cjs'),
   'vite-esm.mjs': viteConfig('es', 'mjs'),
 }

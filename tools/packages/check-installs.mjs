@@ -18,8 +18,7 @@ const env = Object.fromEntries(
 )
 const quiet = ['--no-audit', '--no-fund', '--loglevel=error', '--prefer-offline']
 const allowGit = '--allow-git=all'
-/** npm 12 doesn't run on Node.js 20. */
-const newest = ['npm@12.2.3', `node-${process.platform}-${process.arch}@26.15.1`]
+const newest = 'npm@12.2.3'
 
 /** @type {(around: Around) => Promise<void>} */
 export async function checkGitLocal({ folder }) {
@@ -68,7 +67,7 @@ export async function checkPlainPack({ folder }) {
  */
 export async function checkNewestNpm({ folder }) {
   const tools = new SampleProject(folder, 'newest')
-  npm(['install', '--ignore-scripts', ...newest], tools.folder)
+  npm(['install', '--ignore-scripts', newest], tools.folder)
   const PATH = [join(tools.folder, 'node_modules/.bin'), env.PATH].join(delimiter)
   const clone = join(folder, 'newest-clone')
   run('git', ['clone', '--quiet', repository(folder), clone])

@@ -213,7 +213,7 @@ function checkTypes(around) {
   expect(problems.length === 0, problems.join('\n'))
 }
 
-/** Node.js 20.19 and 22.12 load ES modules with require() as well. */
+/** Node.js loads ES modules with require() as well. */
 function checkRequire(around) {
   for (const name of packages.map((one) => one.name)) {
     const project = around.project(name)

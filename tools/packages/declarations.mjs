@@ -15,10 +15,10 @@ import { internalMembers, isInternal } from './public-members.mjs'
 const mainFile = './index.js'
 
 const baseOptions = {
-  target: ts.ScriptTarget.ES2022,
+  target: ts.ScriptTarget.ES2025,
   module: ts.ModuleKind.NodeNext,
   moduleResolution: ts.ModuleResolutionKind.NodeNext,
-  lib: ['lib.es2022.d.ts', 'lib.esnext.disposable.d.ts'],
+  lib: ['lib.es2025.d.ts', 'lib.esnext.disposable.d.ts'],
   types: ['node'],
   strict: true,
   exactOptionalPropertyTypes: true,

@@ -10,7 +10,7 @@ interface MochaOptions {
 }
 
 // Mocha has no types for its table of options.
-const mocha = createRequire(import.meta.url)('mocha/lib/cli/run-option-metadata.js') as MochaOptions
+const mocha = createRequire(import.meta.url)('mocha/lib/cli/run-option-metadata.cjs') as MochaOptions
 const switches = mocha.types.boolean.flatMap((name) => [name, `no-${name}`, ...(mocha.aliases[name] ?? [])])
 
 export function mistakeIn(

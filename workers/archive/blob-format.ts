@@ -44,7 +44,7 @@ export function hashOf(parts: readonly Uint8Array[]): string {
 
 /** The same on a thread of libuv's pool, which gets a copy of the bytes. */
 export async function pooledHashOf(bytes: Uint8Array): Promise<string> {
-  return Buffer.from(await subtle.digest('SHA-256', bytes)).toString('hex', 0, 16)
+  return Buffer.from(await subtle.digest('SHA-256', bytes as Uint8Array<ArrayBuffer>)).toString('hex', 0, 16)
 }
 
 /** Called after each slice of long work. It resolves when the work may go on. */

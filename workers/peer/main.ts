@@ -16,7 +16,7 @@ const { faults } = workerData as { faults?: SharedArrayBuffer }
 if (faults !== undefined)
   void import('../shared/injected-faults.js').then(({ applyInjectedFreezes }) => applyInjectedFreezes(faults))
 setNativeCopy(Buffer.prototype)
-const thread = new PeerThread(settings, metadataPort, (message, transfer) => port.postMessage(message, transfer))
+const thread = new PeerThread(settings, metadataPort, (message, transfer) => port.postMessage(message, transfer ?? []))
 port.on('message', (message: ToPeerWorker) => {
   thread.receive(message)
   if (message.kind === 'stop') port.close()

@@ -19,7 +19,7 @@ export function parseWithNumbers(text: string, numberOf: NumberReader, revive?: 
   const rounded: unknown = JSON.parse(text, revive as never)
   if (!longNumber.test(text) || text.match(scalarTokens)!.every((token) => token[0] === '"' || isKept(token)))
     return rounded
-  // Node.js 20 doesn't show a reviver the text of a number, so each is replaced by its index in this list.
+  // Older browsers don't show a reviver the text of a number, so each is replaced by its index in this list.
   const tokens: string[] = []
   const indexed = text.replace(scalarTokens, (token) => (token[0] === '"' ? token : String(tokens.push(token) - 1)))
   const isScalar = typeof rounded === 'number'

@@ -11,11 +11,8 @@ export type Pack = (bytes: Uint8Array) => Promise<Uint8Array>
 type Deflate = (bytes: Uint8Array, done: (error: Error | null, packed: Uint8Array) => void) => void
 
 export interface PackerTools extends CodecTools {
-  /** Node.js has zstd from 22.15 on. */
-  readonly zlib: CodecTools['zlib'] & { readonly gzip: Deflate; readonly zstdCompress?: Deflate }
+  readonly zlib: CodecTools['zlib'] & { readonly gzip: Deflate; readonly zstdCompress: Deflate }
 }
-
-const zstdLevel = 3
 
 const packerTable: Readonly<Record<CodecName, (tools: PackerTools) => Pack>> = {
   none: () => async (bytes) => bytes,
@@ -32,11 +29,7 @@ const packerTable: Readonly<Record<CodecName, (tools: PackerTools) => Pack>> = {
     }
   },
   lz4: ({ loadPackage }) => (loadPackage(codecPackages.lz4.name) as { compressFrame: Pack }).compressFrame,
-  zstd({ loadPackage, zlib, buffers }) {
-    if (zlib.zstdCompress !== undefined) return promised(zlib.zstdCompress)
-    const { Encoder } = loadPackage(codecPackages.zstd.name) as { Encoder: new (level: number) => { encode: Pack } }
-    return (bytes) => new Encoder(zstdLevel).encode(buffers.from(bytes.buffer, bytes.byteOffset, bytes.length))
-  },
+  zstd: ({ zlib }) => promised(zlib.zstdCompress),
 }
 
 function promised(deflate: Deflate): Pack {

@@ -70,18 +70,8 @@ export class Doorbell {
    * memory.
    */
   wait(): Promise<unknown> | undefined {
-    const atomics = Atomics as unknown as AtomicsWaitAsync
-    if (neverRung === undefined) atomics.waitAsync((neverRung = new Int32Array(new SharedArrayBuffer(4))), 0, 0)
-    const result = atomics.waitAsync(this.words, parkedIndex, 1)
+    if (neverRung === undefined) Atomics.waitAsync((neverRung = new Int32Array(new SharedArrayBuffer(4))), 0, 0)
+    const result = Atomics.waitAsync(this.words, parkedIndex, 1)
     return result.async ? result.value : undefined
   }
-}
-
-/** Atomics.waitAsync is in ES2024; the library that the core is compiled against is older. */
-interface AtomicsWaitAsync {
-  waitAsync(
-    words: Int32Array,
-    index: number,
-    value: number,
-  ): { async: true; value: Promise<string> } | { async: false; value: string }
 }

@@ -3,7 +3,7 @@
  * Runs on: main. Touches: the file system (looks for one file).
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
-import { type Exposure, uwsRefusal, whyNoClientCertificates, whyPreferWs } from './front-end-rule.js'
+import { type Exposure, missingUwsRemedy, uwsRefusal, whyNoClientCertificates, whyPreferWs } from './front-end-rule.js'
 import type { Transport, TransportOptions } from './transport.js'
 import { createUwsTransport, loadUws, uwsBinaryPath } from './uws-transport.js'
 import { createWsTransport } from './ws-transport.js'
@@ -59,6 +59,6 @@ function withoutUws(wanted: 'auto' | 'uws', options: TransportOptions): ChosenTr
 function refuseOrFallBack(wanted: 'auto' | 'uws', options: TransportOptions, why: string): ChosenTransport {
   if (wanted === 'auto') return { transport: createWsTransport(options), reason: why }
   throw new StreamBusError('UNSUITABLE_RUNTIME', `frontEnd is uws, but ${why}`, {
-    remedy: 'Set frontEnd: auto or ws; or use Node.js 20.',
+    remedy: missingUwsRemedy,
   })
 }

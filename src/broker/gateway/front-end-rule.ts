@@ -2,10 +2,10 @@
  * Decides when `frontEnd: auto` prefers `ws` to uWebSockets.js, even though a matching binary exists.
  * Runs on: main. Touches: nothing.
  *
- * uWebSockets.js leads in reads and streams, though not in producing small records. Its binary is from June 2023: it
- * contains an unpatched TLS library, and nobody can rebuild it from public sources. It also hands over whole frames
- * only, so a client that has not authenticated can make the broker hold up to `maxFrameBytes`. Neither matters where
- * only local programs connect that may do everything.
+ * uWebSockets.js leads in reads and streams, though not in producing small records. Its binary contains a TLS
+ * library that updates of Node.js don't fix. It also hands over whole frames only, so a client that has not
+ * authenticated can make the broker hold up to `maxFrameBytes`. Neither matters where only local programs connect that
+ * may do everything.
  */
 import type { BrokerConfig } from '#core/base/config/broker-config.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
@@ -31,6 +31,10 @@ export function whyPreferWs({ host, hasTls, hasTokens }: Exposure): string | und
 
 /** uWebSockets.js asks for a client certificate, but continues without one and doesn't report which one it received. */
 export const whyNoClientCertificates = 'tlsClientCaFile is set, and uWebSockets.js does not enforce client certificates'
+
+/** The package on npm has no binary for Node.js 26, and the makers publish only on GitHub. */
+export const missingUwsRemedy =
+  'Set frontEnd: auto or ws; or install a current release of uWebSockets.js, as docs/operating/install.md describes.'
 
 export function uwsRefusal(): StreamBusError {
   return new StreamBusError('UNSUITABLE_RUNTIME', `frontEnd is uws, but ${whyNoClientCertificates}`, {

@@ -9,7 +9,7 @@ import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import { wrongPortHeaders } from '#core/frontend/connections/wrong-port.js'
 import type { NodeConnection } from './node-connection.js'
 import { NodeExchange } from './node-exchange.js'
-import { limitUntrustedResets, resetOptions, whenAccepted } from './stream-resets.js'
+import { limitUntrustedResets, resetOptions } from './stream-resets.js'
 import { isApiPath, lingerMs } from './transport.js'
 
 interface Served {
@@ -72,7 +72,7 @@ export class Http2Sessions {
       stream.respond(wrongPortHeaders('main port'), { endStream: true })
       return void request.resume()
     }
-    whenAccepted(stream, () => this.serve(new NodeExchange(request, response, served.connection)))
+    this.serve(new NodeExchange(request, response, served.connection))
   }
 
   retire(): void {

@@ -4,7 +4,7 @@
  */
 import { existsSync } from 'node:fs'
 import { createRequire } from 'node:module'
-import { dirname, join } from 'node:path'
+import { join } from 'node:path'
 import type { HttpRequest, HttpResponse, TemplatedApp, us_listen_socket, WebSocket } from 'uWebSockets.js'
 import { assert } from '#core/base/errors/assert.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
@@ -35,16 +35,14 @@ interface UserData {
 
 const maxListenAttempts = 10
 
-/** Returns the path of the binary for exactly this Node.js and platform, or undefined if there is none. */
+/**
+ * Returns the path of the binary for exactly this Node.js and platform, or undefined if there is none. It searches
+ * every folder of packages, because npm nests our pinned copy where it would hide a release that the user installed.
+ */
 export function uwsBinaryPath(): string | undefined {
-  const { platform, arch, versions } = process
-  try {
-    const folder = dirname(createRequire(import.meta.url).resolve('uWebSockets.js/package.json'))
-    const path = join(folder, 'binaries', `uws_${platform}_${arch}_${versions.modules}.node`)
-    return existsSync(path) ? path : undefined
-  } catch {
-    return undefined
-  }
+  const name = `uws_${process.platform}_${process.arch}_${process.versions.modules}.node`
+  const folders = createRequire(import.meta.url).resolve.paths('uWebSockets.js') ?? []
+  return folders.map((folder) => join(folder, 'uWebSockets.js', name)).find(existsSync)
 }
 
 /** Throws the loader's errors, for example if the C library is too old. */

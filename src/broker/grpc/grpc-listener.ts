@@ -19,7 +19,7 @@ import type { HttpApiOptions } from '#core/frontend/http/http-api.js'
 import type { ThreadGate } from '#core/frontend/fair/thread-gate.js'
 import { listenOn } from '../gateway/listen-error.js'
 import { NodeConnection } from '../gateway/node-connection.js'
-import { limitUntrustedResets, resetOptions, whenAccepted } from '../gateway/stream-resets.js'
+import { limitUntrustedResets, resetOptions } from '../gateway/stream-resets.js'
 import { lingerMs, plainAddress, type TlsMaterial, type TransportOptions } from '../gateway/transport.js'
 import { UntrustedSockets } from '../gateway/untrusted-sockets.js'
 import { clientRule, handshakeTimeoutMs, keyOf, secureContextOf } from '../gateway/ws-server.js'
@@ -149,9 +149,8 @@ export class GrpcListener {
       // `close` follows every error, and ends the call.
       stream.on('error', () => undefined).on('close', () => openCount--)
       const incoming = { stream, headers, connection, openCount: ++openCount, arrivedMs: performance.now() }
-      whenAccepted(stream, () =>
-        this.api === undefined ? void this.loadAndServe(incoming) : this.api.accept(incoming),
-      )
+      if (this.api === undefined) void this.loadAndServe(incoming)
+      else this.api.accept(incoming)
     })
   }
 

@@ -237,7 +237,7 @@ export class WorkerFleet {
       ...workerExecArgv(),
     })
     // An error comes before the exit that it causes.
-    worker.on('error', (error) => this.workerEnded(worker, this.causeOfDeath(name, error)))
+    worker.on('error', (error: Error) => this.workerEnded(worker, this.causeOfDeath(name, error)))
     worker.on('exit', (code) => {
       const message = `the ${name} thread ended with code ${code}`
       this.workerEnded(worker, new StreamBusError('UNKNOWN_SERVER_ERROR', message))
@@ -558,7 +558,7 @@ export class WorkerFleet {
     this.frontEnds.set(channel.id, worker)
     let isClosing = false
     worker.on('message', (message) => listener.received(message))
-    worker.on('error', (error) => this.options.onLog('error', `the ${name} thread failed: ${error.message}`))
+    worker.on('error', (error: Error) => this.options.onLog('error', `the ${name} thread failed: ${error.message}`))
     worker.once('exit', () => {
       this.frontEnds.delete(channel.id)
       this.closeFrontEnd(channel)

@@ -4,7 +4,7 @@
  */
 import { type BrokerConfig, memoryBoundBytes } from '#core/base/config/broker-config.js'
 import { isLoopbackAddress } from '#core/frontend/auth/addresses.js'
-import { exposureOf, wantedFrontEnd, whyPreferWs } from '#src/broker/gateway/front-end-rule.js'
+import { exposureOf, missingUwsRemedy, wantedFrontEnd, whyPreferWs } from '#src/broker/gateway/front-end-rule.js'
 import { bytesText, countText } from '#core/base/text/quantities.js'
 import { fail, type Finding, ok, warn } from './finding.js'
 import type { Probes } from './probes.js'
@@ -20,7 +20,7 @@ export function nodeCheck({ nodeVersion }: Probes): Finding {
   const major = Number(/^v(\d+)\./.exec(nodeVersion)?.[1])
   if (major % 2 === 0) return ok('Node.js', nodeVersion)
   const found = `${nodeVersion} has no long-term support`
-  return warn('Node.js', found, 'Use an even major version: 20, 22, 24 or 26.')
+  return warn('Node.js', found, 'Use Node.js 26.')
 }
 
 export function frontEndCheck(probes: Probes, config: BrokerConfig): Finding {
@@ -31,7 +31,7 @@ export function frontEndCheck(probes: Probes, config: BrokerConfig): Finding {
   const why = probes.whyNotUws()
   if (why === undefined) return ok('front end', `uws: its binary fits Node.js ${probes.nodeVersion}`)
   if (frontEnd === 'auto') return ok('front end', `ws, because ${why}`)
-  return fail('front end', `frontEnd is uws, but ${why}`, 'Set frontEnd: auto or ws; or use Node.js 20.')
+  return fail('front end', `frontEnd is uws, but ${why}`, missingUwsRemedy)
 }
 
 export function coresCheck(probes: Probes, { pinShards }: BrokerConfig, shardCount: number): Finding {

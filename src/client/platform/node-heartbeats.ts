@@ -67,7 +67,7 @@ class SmallWebSocket implements HeartbeatSocket {
     socket.setTimeout(0)
     socket.setNoDelay(true)
     socket
-      .on('data', (bytes) => this.read(bytes))
+      .on('data', (bytes: Buffer) => this.read(bytes))
       .on('error', () => this.end())
       .on('close', () => this.end())
     this.events.opened()

@@ -1,8 +1,8 @@
 /**
- * Loads snappy, lz4 and zstd in Node.js on first use, from optional packages.
+ * Loads the codecs in Node.js on first use: snappy and lz4 from optional packages, the others from zlib.
  * Runs on: main thread of clients. Touches: the module loader, once a package.
  *
- * These libraries free their output only when the event loop turns. None of them takes a limit, so the size is checked
+ * The packages free their output only when the event loop turns. Neither takes a limit, so the size is checked
  * first.
  */
 import * as zlib from 'node:zlib'
@@ -16,7 +16,7 @@ const codecOf = codecLoader({ loadPackage, zlib, buffers: Buffer })
 const packers = new Map<PackerName, ReadyPacker | undefined>()
 
 export function nodePackerRemedy(name: PackerName): string {
-  if (name === 'gzip') return 'See that this Node.js has zlib.'
+  if (name === 'gzip' || name === 'zstd') return `Use a build of Node.js whose zlib has ${name}.`
   return `Install the package: npm install ${codecPackages[name].name}@${codecPackages[name].testedVersion}`
 }
 

@@ -1,5 +1,5 @@
 /**
- * An AbortController that also follows other signals and can time out. AbortSignal.any would leak in Node.js 20.
+ * An AbortController that also follows other signals and can time out. Older browsers lack AbortSignal.any.
  * Runs on: main thread of clients, browsers. Touches: a timer, listeners of the signals.
  */
 

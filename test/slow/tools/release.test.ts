@@ -91,17 +91,15 @@ describe('bills of materials', () => {
 
 describe('.github/workflows/ci.yml', () => {
   interface Job {
-    readonly strategy?: { readonly matrix: { readonly node?: number[] } }
     readonly steps: { readonly uses?: string; readonly run?: string; readonly with?: Record<string, unknown> }[]
   }
   const { jobs }: { jobs: Record<string, Job> } = parse(readText('.github/workflows/ci.yml'))
 
-  it('runs .ci/run on one line of Node.js, and npm test on the others', () => {
-    const { run, 'other-lines': others } = jobs
+  it('runs .ci/run on the Node.js that package.json requires', () => {
+    const { run } = jobs
     expect(run.steps.at(-1)?.run).to.match(/^sudo .* \.ci\/run --job /m)
-    expect(others.steps.at(-1)?.run).to.equal('npm test')
     const line = run.steps.flatMap((step) => step.with?.['node-version'] ?? [])
-    expect([line, others.strategy?.matrix.node]).to.deep.equal([[20], [22, 24]])
+    expect(line.map((major) => `>=${Number(major)}`)).to.deep.equal([JSON.parse(readText('package.json')).engines.node])
   })
 
   it('uses only actions that can not change', () => {

@@ -54,10 +54,12 @@ describe('a heap flag of the process', () => {
     })`
   const percentage = '--max-old-space-size-percentage'
   const share = ((100 * 128 * 2 ** 20) / Math.min(process.constrainedMemory() || totalmem(), totalmem())).toFixed(3)
-  const cases = [{ NODE_OPTIONS: '--max-old-space-size=128' }, { flags: ['--max-heap-size=200'] }]
-  // Node.js 20 lacks this flag.
-  if (process.allowedNodeEnvironmentFlags.has(percentage))
-    cases.push({ NODE_OPTIONS: `${percentage}=${share}` }, { flags: [percentage, share, '--max-old-space-size=900'] })
+  const cases = [
+    { NODE_OPTIONS: '--max-old-space-size=128' },
+    { flags: ['--max-heap-size=200'] },
+    { NODE_OPTIONS: `${percentage}=${share}` },
+    { flags: [percentage, share, '--max-old-space-size=900'] },
+  ]
 
   for (const { NODE_OPTIONS = '', flags = [] } of cases) {
     it(`leaves a broker's thread its heap, and applies to the program's own: ${NODE_OPTIONS || flags.join(' ')}`, () => {

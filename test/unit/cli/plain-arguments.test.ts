@@ -3,7 +3,7 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { parseBrokerArguments } from '#src/cli/plain-arguments.js'
 import { buildProgram } from '#src/cli/program.js'
 

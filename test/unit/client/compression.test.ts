@@ -4,7 +4,7 @@
  */
 import { expect } from 'chai'
 import { spawnSync } from 'node:child_process'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { codecNames } from '#core/storage/log/record-batch.js'
 import { maxUnpackedBytes } from '#core/storage/log/unpacked-size.js'
 import { xerialBlocks, xerialFrame } from '#core/storage/log/xerial.js'

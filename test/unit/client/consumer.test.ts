@@ -4,7 +4,7 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { Api } from '#core/wire/protocol/codecs.generated.js'
 import {

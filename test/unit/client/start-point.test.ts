@@ -3,7 +3,7 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { checkStartPoint, millisecondsAgo, type StartPoint, startOffsets } from '#src/client/start-point.js'
 import { seedOfRun } from '../../../bench/support/random.js'

@@ -5,7 +5,7 @@
 import { context, propagation, ROOT_CONTEXT, trace, TraceFlags } from '@opentelemetry/api'
 import { expect } from 'chai'
 import { AsyncLocalStorage } from 'node:async_hooks'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import {
   bytes,

@@ -107,9 +107,9 @@ describe('a connection over gRPC', () => {
     expect(await grpc.values(topic)).to.deep.equal([])
   })
 
-  it('lets a client cancel many calls, unless Node.js forbids it', async () => {
+  it('lets a client cancel many calls', async () => {
     const isKept = await outlastsResets(grpc.session, () => grpc.open('Subscribe').stream)
-    expect(isKept).to.equal(!process.version.startsWith('v20.'))
+    expect(isKept).to.equal(true)
   })
 
   it('stores nothing of a call that a GOAWAY calls unaccepted, because its client will repeat it', async () => {

@@ -119,7 +119,7 @@ describe('HTTP/2', () => {
     expect(await outlastsResets(session, open)).to.equal(false)
   })
 
-  it('lets a client with a token cancel many requests, unless Node.js forbids it', async () => {
-    expect(await outlastsResets(session, () => request('POST', records))).to.equal(!process.version.startsWith('v20.'))
+  it('lets a client with a token cancel many requests', async () => {
+    expect(await outlastsResets(session, () => request('POST', records))).to.equal(true)
   })
 })

@@ -3,7 +3,7 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { RecordBatchView, RecordReader } from '#core/storage/log/record-batch.js'
 import { type HeaderBytes, RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'
 import { kafkaLogVectors, toHex } from './kafka-vectors.js'

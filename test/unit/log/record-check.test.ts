@@ -3,7 +3,7 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { isUtf8 } from '#core/base/bytes/utf8.js'
 import { batchHeaderBytes, RecordBatchView, RecordReader } from '#core/storage/log/record-batch.js'
 import { RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'

@@ -3,7 +3,7 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { sizeOfVarint32, sizeOfVarint64, VarintCursor, writeVarint32, writeVarint64 } from '#core/storage/log/varint.js'
 
 const bytes32: readonly (readonly [number, readonly number[]])[] = [

@@ -10,9 +10,7 @@ const natives = {
   '@node-rs/crc32': 'crc32',
   snappy: 'snappy',
   'lz4-napi': 'lz4',
-  '@toondepauw/node-zstd': 'zstd',
 }
-const uwsManifest = 'uWebSockets.js/package.json'
 
 function embeddedRequire(id) {
   if (id.startsWith('node:')) return process.getBuiltinModule(id)
@@ -25,18 +23,24 @@ function embeddedRequire(id) {
 }
 
 /** The front end looks for its binary in the folder of its package: there is one for as long as it takes to load it. */
-embeddedRequire.resolve = (id) => {
-  if (id !== uwsManifest) throw Object.assign(new Error(`no ${id}`), { code: 'MODULE_NOT_FOUND' })
-  uwsFolder ??= unpackUws()
-  return `${uwsFolder}/package.json`
+embeddedRequire.resolve = {
+  paths() {
+    try {
+      return [(uwsFolder ??= unpackUws())]
+    } catch {
+      // The executable was built without it, or can't write a temporary file.
+      return []
+    }
+  },
 }
 
 let uwsFolder
 
 function unpackUws() {
   const { platform, arch, versions } = process
+  const folder = unpack('uws.node', `uWebSockets.js/uws_${platform}_${arch}_${versions.modules}.node`)
   process.once('exit', removeUws)
-  return unpack('uws.node', `binaries/uws_${platform}_${arch}_${versions.modules}.node`)
+  return folder
 }
 
 function removeUws() {

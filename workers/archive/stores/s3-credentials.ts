@@ -19,8 +19,8 @@ type Chain = () => Promise<Credentials>
 export type LoadChain = () => Promise<{ defaultProvider(): Chain }>
 
 export const chainPackage = '@aws-sdk/credential-provider-node'
-/** The version in package.json. It supports Node.js 20. */
-export const chainVersion = '3.973.2'
+/** The version in package.json. */
+export const chainVersion = '3.973.7'
 const setKeys = 'Set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY for the broker'
 
 /** The name is a variable, so that bundlers and the type checker don't look for the package. */

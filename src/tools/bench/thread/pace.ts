@@ -67,16 +67,7 @@ async function untilDue(dueMs: number, alarm: Int32Array, work: PacedWork): Prom
   while (!work.isStopped()) {
     const seen = Atomics.load(alarm, 0)
     if (clockMs() >= dueMs) return
-    const rung = (Atomics as unknown as AtomicsWaitAsync).waitAsync(alarm, 0, seen)
+    const rung = Atomics.waitAsync(alarm, 0, seen)
     if (rung.async) await rung.value
   }
-}
-
-/** Atomics.waitAsync is in ES2024; the library that this is compiled against is older. */
-interface AtomicsWaitAsync {
-  waitAsync(
-    words: Int32Array,
-    index: number,
-    value: number,
-  ): { async: false } | { async: true; value: Promise<unknown> }
 }

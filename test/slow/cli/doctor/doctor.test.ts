@@ -23,7 +23,7 @@ import { runCli } from '../../../support/run-cli.js'
 const GiB = 2 ** 30
 
 const healthy: Probes = {
-  nodeVersion: 'v22.12.0',
+  nodeVersion: 'v26.1.0',
   platform: 'linux',
   nowMs: () => Date.UTC(2026, 6, 1),
   whyNotUws: () => undefined,

@@ -3,7 +3,7 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { parseRecordJson as parseBytes, recordJsonWriter } from '#src/cli/records/record-json.js'
 import type { ValueFormat } from '#src/cli/records/formats.js'
 import { anyText } from '../../../support/any-text.js'
