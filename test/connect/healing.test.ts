@@ -106,7 +106,7 @@ describe("the PostgreSQL connector's healing", () => {
     })
   }
 
-  it('replaces an earlier release's placeholders, and keeps its encoding until that is changed (long)', async () => {
+  it("replaces an earlier release's placeholders, and keeps its encoding until that is changed (long)", async () => {
     await sql(`ALTER TABLE items ADD price numeric(10, 2) DEFAULT 12.5; CREATE PUBLICATION stored FOR TABLE items;
       UPDATE items SET note = (SELECT string_agg(md5(n::text), '') FROM generate_series(1, 200) n)`)
     const after = { id: 1, note: '__debezium_unavailable_value', price: 'BOI=' }
