@@ -10,10 +10,15 @@ import { Program } from '../kafka/program.js'
 
 const example = (name: string) => readFileSync(`examples/kafka/debezium/${name}`, 'utf8')
 
-export async function startDebezium(bootstrap: string, postgres: Postgres, changes = {}): Promise<Program> {
+export async function startDebezium(
+  bootstrap: string,
+  postgres: Postgres,
+  changes = {},
+  ...mavenArgs: string[]
+): Promise<Program> {
   const [url, file] = [`http://127.0.0.1:${await freePort()}`, `${postgres.folder}/worker.properties`]
   writeFileSync(file, `${example('worker.properties')}bootstrap.servers=${bootstrap}\nlisteners=${url}\n`)
-  const jars = await jarsOf('examples/kafka/debezium/pom.xml')
+  const jars = await jarsOf('examples/kafka/debezium/pom.xml', ...mavenArgs)
   const worker = new Program(java(jars, 'org.apache.kafka.connect.cli.ConnectDistributed', file))
   const config = { ...JSON.parse(example('connector.json')), 'database.port': `${postgres.port}`, ...changes }
   const request = { method: 'PUT', headers: { 'content-type': 'application/json' }, body: JSON.stringify(config) }

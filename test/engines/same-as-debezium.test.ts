@@ -163,7 +163,9 @@ describe('streambus connect beside Debezium', () => {
       const worker = new TestWorker(broker.server, {
         ours: { 'connector.class': 'postgres', 'database.url': postgres.url(), tables, ...shared, ...likeDebezium },
       })
-      const debezium = await startDebezium(broker.bootstrap, postgres, { 'table.include.list': 'public.*', ...shared })
+      const settings = { 'table.include.list': 'public.*', ...shared }
+      // Stored topics have the encoding of 3.6. Version 3.8 writes other numbers for infinite timestamps.
+      const debezium = await startDebezium(broker.bootstrap, postgres, settings, '-Ddebezium.version=3.6.0.Final')
       const untilLast = (count: number) =>
         Promise.all([untilCount(worker, ours.at(-1)!, count), untilCount(debezium, theirs.at(-1)!, count)])
       await untilLast(1)
