@@ -268,12 +268,33 @@ const forBrowsers = {
 }
 const minified = { ...forBrowsers, minify: true, sourcemap: false }
 
+/**
+ * The client brings its own copy of ws as an ES module. The package calls require(), which fails in a program that a
+ * bundler has made into a module.
+ * @type {import('esbuild').Plugin}
+ */
+const ownWs = {
+  name: 'own-ws',
+  setup(setup) {
+    setup.onResolve({ filter: /^ws$/ }, () => ({ path: './ws.js', external: true }))
+    setup.onLoad({ filter: /node_modules.ws.lib.[\w-]+\.js$/ }, ({ path }) => ({
+      contents: readFileSync(path, 'utf8').replace(/\brequire\((?='\w)/g, 'process.getBuiltinModule('),
+    }))
+  },
+}
+
 /** The client alone, for the package `streambus-client`. */
 const clientBundles = {
   node: {
     entryPoints: { 'client/index': 'src/client/index.ts' },
     packages: 'external',
-    plugins: [inlinedTables],
+    plugins: [inlinedTables, ownWs],
+    minifySyntax: true,
+  },
+  ws: {
+    entryPoints: { 'client/ws': './node_modules/ws/wrapper.mjs' },
+    define: { 'process.env.WS_NO_BUFFER_UTIL': 'true', 'process.env.WS_NO_UTF_8_VALIDATE': 'true' },
+    plugins: [ownWs],
     minifySyntax: true,
   },
   browser: {
