@@ -20,10 +20,10 @@ export const bundledPackages = [
     (name) => `@peculiar/asn1-${name}`,
   ),
   ...['x509', 'x509-attr', 'x509-post-quantum'].map((name) => `@peculiar/asn1-${name}`),
-  ...['asn1js', 'pvtsutils', 'pvutils', 'reflect-metadata', 'tslib', 'tsyringe'],
+  ...['asn1js', 'reflect-metadata', 'tslib', 'tsyringe'],
   // For the tracing worker: OpenTelemetry's SDK and exporter, and all that they need.
-  ...['api', 'api-logs', 'core', 'resources', 'semantic-conventions'].map((name) => `@opentelemetry/${name}`),
-  ...['logs', 'metrics', 'trace'].map((name) => `@opentelemetry/sdk-${name}`),
+  ...['api', 'core', 'resources', 'semantic-conventions'].map((name) => `@opentelemetry/${name}`),
+  ...['metrics', 'trace'].map((name) => `@opentelemetry/sdk-${name}`),
   ...['exporter-trace-otlp-proto', 'otlp-exporter-base', 'otlp-transformer'].map((name) => `@opentelemetry/${name}`),
 ]
 

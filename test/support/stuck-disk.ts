@@ -15,7 +15,7 @@ function waitWhileStuck(worker: string): void {
 
 export function createDisk(): Disk {
   const disk = createRealDisk()
-  // Node.js 20 doesn't tell a thread its name, but the caller's file has it.
+  // The caller's file is named after its thread.
   const worker = /\/metadata[\d.]*\.c?js/.test(new Error().stack!) ? 'metadata' : 'shard'
   return new Proxy(disk, {
     get(target, name) {

@@ -99,7 +99,7 @@ describe('commands that delete, revoke or reset something', () => {
     const lacking = found.filter(([, { options }]) => !options.some(({ flags }) => flags === '-y, --yes'))
     expect(found).to.have.length.above(15)
     // Benchmarks delete only their own topics.
-    expect(lacking.map(([path]) => path).filter((path) => !/^bench /.test(path))).to.deep.equal([])
+    expect(lacking.map(([path]) => path).filter((path) => !path.startsWith('bench '))).to.deep.equal([])
   })
 })
 

@@ -33,7 +33,8 @@ describe('signing in', () => {
     await client.close()
     for (const op of ['hello', 'authenticate']) {
       const socket = await JsonSocket.open(fixture.server)
-      const answers = await Promise.all([socket.ask({ op, token: await sign('shop') }), socket.ask({ op: 'ping' })])
+      const token = await sign('shop')
+      const answers = await Promise.all([socket.ask({ op, token }), socket.ask({ op: 'ping' })])
       expect(answers[0]).to.deep.include({ principal: 'oidc:shop', roles: ['produce', 'consume'] })
       expect(answers[1]).to.include({ ok: true })
       socket.close()
