@@ -165,7 +165,8 @@ describe('streambus connect beside Debezium', () => {
       })
       const settings = { 'table.include.list': 'public.*', ...shared }
       // Stored topics have the encoding of 3.6. Version 3.8 writes other numbers for infinite timestamps.
-      const debezium = await startDebezium(broker.bootstrap, postgres, settings, '-Ddebezium.version=3.6.0.Final')
+      const versions = ['-Ddebezium.version=3.6.0.Final', '-Dkafka.version=4.3.1']
+      const debezium = await startDebezium(broker.bootstrap, postgres, settings, ...versions)
       const untilLast = (count: number) =>
         Promise.all([untilCount(worker, ours.at(-1)!, count), untilCount(debezium, theirs.at(-1)!, count)])
       await untilLast(1)

@@ -5,12 +5,13 @@
   <version>1</version>
   <properties>
     <debezium.version>3.8.0.Final</debezium.version>
+    <kafka.version>4.4.0</kafka.version>
   </properties>
   <dependencies>
     <dependency>
       <groupId>org.apache.kafka</groupId>
       <artifactId>connect-runtime</artifactId>
-      <version>4.4.0</version>
+      <version>${kafka.version}</version>
     </dependency>
     <dependency>
       <groupId>io.debezium</groupId>
