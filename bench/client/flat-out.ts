@@ -64,7 +64,7 @@ export async function flatOut(connect: Connect, load: FlatOutLoad): Promise<Figu
 /** Resolves with the number of records, once all are acknowledged. */
 async function write(producer: Producer, topic: string, values: ValuePool, seconds: number): Promise<number> {
   const before = values.count
-  for (const endMs = performance.now() + seconds * 1000; performance.now() < endMs; ) {
+  for (const endMs = performance.now() + seconds * 1000; performance.now() < endMs;) {
     for (let left = recordsPerLook; left > 0; left--) {
       if (!producer.write({ topic, value: values.next(notDue) })) await producer.ready()
     }

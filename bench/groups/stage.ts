@@ -53,7 +53,7 @@ export class Stage {
     await this.kafka?.produceInto(topic, 100, 262_144, 5, records, 0)
     const producer = this.client.producer()
     const value = new Uint8Array(100)
-    for (let sent = 0; sent < records; ) {
+    for (let sent = 0; sent < records;) {
       const length = Math.min(10_000, records - sent)
       await Promise.all(Array.from({ length }, () => producer.send({ topic, partition: sent++ % partitions, value })))
     }

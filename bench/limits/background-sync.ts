@@ -55,7 +55,7 @@ export class BackgroundSync {
 function serve({ words, path }: Shared): void {
   const view = new Int32Array(words)
   const file = openSync(path, 'r+')
-  for (let seen = 0; ; ) {
+  for (let seen = 0; ;) {
     Atomics.wait(view, asked, seen)
     const count = Atomics.load(view, asked)
     if (count === stop) break

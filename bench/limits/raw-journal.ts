@@ -58,7 +58,7 @@ class RawJournal {
 
   commit(sizeBytes: number): void {
     while (this.tail + sizeBytes - this.head > ringBytes) this.settle(true)
-    for (let left = sizeBytes; left > 0; ) {
+    for (let left = sizeBytes; left > 0;) {
       const at = this.tail % ringBytes
       const part = Math.min(left, this.bytes.length, ringBytes - at)
       writeSync(this.ring, this.bytes, 0, part, at)
@@ -169,7 +169,7 @@ export async function measurePacedJournal(
   const stepCount = Math.round(seconds * 1000)
   const startMs = performance.now()
   try {
-    for (let step = 0; step < stepCount; ) {
+    for (let step = 0; step < stepCount;) {
       const waitMs = startMs + step - performance.now()
       if (waitMs > 0) Atomics.wait(clock, 0, 0, waitMs)
       const due = Math.min(stepCount, Math.floor(performance.now() - startMs) + 1)

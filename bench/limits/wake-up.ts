@@ -83,7 +83,7 @@ async function ringing({ words, mainBell, workerBell }: Shared, seconds: number)
 function answer({ words, mainBell, workerBell, how }: Shared): void {
   const view = new Int32Array(words)
   const [own, other] = [new Doorbell(workerBell), new Doorbell(mainBell)]
-  for (let seen = 0; ; ) {
+  for (let seen = 0; ;) {
     if (how === 'doorbell') own.park()
     const turn = Atomics.load(view, ping)
     if (turn === stop) return

@@ -29,7 +29,7 @@ const reader = new RecordReader()
 
 function walk(): number {
   let bytes = 0
-  for (reader.over(view); reader.next(); ) bytes += reader.valueEnd - reader.valueStart
+  for (reader.over(view); reader.next();) bytes += reader.valueEnd - reader.valueStart
   return bytes
 }
 

@@ -142,7 +142,7 @@ class Run {
 
   private async checkEnds(): Promise<void> {
     for (const { name, partitions: count } of this.topics) {
-      for (const left = Array.from({ length: count }, (_, partition) => partition); left.length > 0; ) {
+      for (const left = Array.from({ length: count }, (_, partition) => partition); left.length > 0;) {
         const ends = await this.client
           .admin()
           .listOffsets(name, 'latest', { partitions: left.splice(0, requestsAtOnce) })

@@ -32,7 +32,7 @@ export function parseOptions<Table extends OptionTable>(
 ): { options: OptionValues<Table>; operands: string[] } {
   const options = Object.fromEntries(Object.entries(table).map(([name, option]) => [name, option.default]))
   const operands: string[] = []
-  for (const left = [...args]; left.length > 0; ) {
+  for (const left = [...args]; left.length > 0;) {
     const word = left.shift()!
     const [, name = '', attached] = /^--([^=]+)(?:=(.*))?$/s.exec(word) ?? []
     if (takesOperands && !word.startsWith('-')) operands.push(word)

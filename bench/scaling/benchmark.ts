@@ -92,7 +92,7 @@ async function write(open: () => Promise<Client>, partitions: number, records: n
   const client = await open()
   await client.admin().createTopic({ name, partitions })
   const producer = client.producer()
-  for (let sent = 0; sent < records; ) {
+  for (let sent = 0; sent < records;) {
     const length = Math.min(recordsAtOnce, records - sent)
     await producer.sendBatch(Array.from({ length }, () => ({ topic: name, partition: sent++ % partitions, value })))
   }

@@ -74,7 +74,7 @@ export async function audience(server: ServerProcess, count: number, seconds: nu
   const writer = await Line.open(server.address)
   const deliver = async (): Promise<Figures> => {
     const [times, cpuSeconds] = [[] as number[], server.cpuSeconds()]
-    for (const endMs = performance.now() + 1000 * seconds; performance.now() < endMs; ) {
+    for (const endMs = performance.now() + 1000 * seconds; performance.now() < endMs;) {
       const startMs = performance.now()
       missingCount = count
       await writer.require(204, 'POST', 'show/0', '@'.padEnd(valueBytes, 'x'))

@@ -30,7 +30,7 @@ export async function untilDiskIsQuiet(folder: string): Promise<void> {
 /** Repeats `probe` until it has not stalled for a while. Resolves with false if the time limit comes first. */
 export async function becomesQuiet(probe: () => Promise<void>, nowMs: () => number): Promise<boolean> {
   const startMs = nowMs()
-  for (let quietSinceMs = startMs; nowMs() - quietSinceMs < quietMs; ) {
+  for (let quietSinceMs = startMs; nowMs() - quietSinceMs < quietMs;) {
     const beforeMs = nowMs()
     if (beforeMs - startMs >= limitMs) return false
     await probe()

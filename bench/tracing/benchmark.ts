@@ -105,7 +105,7 @@ async function exportedSpans({ address }: ServerProcess): Promise<number> {
 
 async function measureLatency(producer: Producer, seconds: number): Promise<Figures> {
   const times: number[] = []
-  for (const endMs = performance.now() + 1000 * seconds; performance.now() < endMs; ) {
+  for (const endMs = performance.now() + 1000 * seconds; performance.now() < endMs;) {
     const sentMs = performance.now()
     await producer.send(sampled)
     times.push(performance.now() - sentMs)

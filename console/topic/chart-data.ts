@@ -51,7 +51,7 @@ function dotsOf(lines: readonly Line[]): Dot[] {
 const isFilled = ({ startOffset, endOffset }: Span) => startOffset < endOffset
 
 async function readAll(client: Client, spans: readonly Span[], signal: AbortSignal, take: Take): Promise<void> {
-  for (let rest = spans.filter(isFilled); rest.length > 0; ) {
+  for (let rest = spans.filter(isFilled); rest.length > 0;) {
     const share = Math.min(1, partLength / lengthOf(rest))
     const part = rest.map((span) => ({ ...span, endOffset: span.startOffset + Math.ceil(lengthOf([span]) * share) }))
     take(await readMatches(client, part, { signal }))

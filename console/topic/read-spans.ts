@@ -181,7 +181,7 @@ async function readEdges(
   const lists = new Map<string, Line[]>(spans.map((span) => [placeKey(span), []]))
   const edges = spans.map((span) => ({ span, depth: 0, width: count, growth: 8, found: 0 }))
   const maxLines = 4 * count
-  for (let open = edges; open.length > 0; ) {
+  for (let open = edges; open.length > 0;) {
     const windows = open.map(({ span, depth, width }) => partOf(span, depth, depth + width, isNewest))
     const read = await linesBySpan(client, windows, { signal, maxLines })
     for (const edge of open) {

@@ -64,7 +64,7 @@ async function newest(count: number, spans: readonly Span[], lookUp: OffsetLookU
   let lateStarts: readonly number[] = spans.map(({ end }) => end)
   let early = -1
   let earlyStarts: readonly number[] = spans.map(({ start }) => start)
-  for (let stepMs = 1; late - early > 1 && sizeOf(spans, earlyStarts) > count; ) {
+  for (let stepMs = 1; late - early > 1 && sizeOf(spans, earlyStarts) > count;) {
     const middle = early < 0 ? Math.max(0, late - stepMs) : Math.floor((early + late) / 2)
     const starts = await since(middle)
     if (sizeOf(spans, starts) >= count) {

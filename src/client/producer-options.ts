@@ -61,8 +61,8 @@ export interface ProducerOptions {
    */
   readonly idempotent?: boolean | undefined
   /**
-   * The compression codec for batches. Default: none. gzip works everywhere. Node.js also has zstd, and snappy and lz4 if a
-   * package is installed; the error names the package.
+   * The compression codec for batches. Default: none. gzip works everywhere. Node.js also has zstd, and snappy and
+   * lz4 if a package is installed; the error names the package.
    */
   readonly compression?: CodecName | undefined
   /**

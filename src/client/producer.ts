@@ -508,7 +508,7 @@ export class Producer {
     const { onDelivery } = this
     const whole = batch.whole ?? batch
     const retryCount = Math.max(0, batch.attemptCount - 1)
-    for (let index = batch.firstIndex; index < batch.firstIndex + batch.recordCount; ) {
+    for (let index = batch.firstIndex; index < batch.firstIndex + batch.recordCount;) {
       const recordCount = batch.runAt(index)
       const error = batch.errorOf(index)
       if (onDelivery !== undefined) {

@@ -151,7 +151,7 @@ function linksOf({ context, propagation }: Registry, batch: ConsumedBatch): Link
   const empty = context.active().deleteValue(spanKey)
   const links: Link[] = []
   try {
-    for (const reader = batch.reader(() => 'skip'); links.length < maxLinks && reader.next(); ) {
+    for (const reader = batch.reader(() => 'skip'); links.length < maxLinks && reader.next();) {
       const origin = spanIn(propagation.extract(empty, headerPairs(reader.headers), getter))?.spanContext()
       if (origin !== undefined && (origin.traceFlags & 1) === 1) links.push({ context: origin })
     }

@@ -69,7 +69,7 @@ async function consume({ one }: TwinTopics, options: ConsumerOptions): Promise<S
 /** Reads as Kafka's consumer does, but returns the markers too. */
 async function fetchAll({ kafka }: TwinTopics, name: Name, fromOffset: number, isolationLevel: number) {
   const seen: Seen[] = []
-  for (let next = fromOffset; ; ) {
+  for (let next = fromOffset; ;) {
     const [answer] = await kafka.fetch(name, [next], { isolationLevel })
     expect(answer.errorCode, `the error of a fetch from ${next} in ${name}`).to.equal(0)
     if (next >= (isolationLevel === committed ? answer.lastStableOffset : answer.highWatermark)) return seen

@@ -89,12 +89,12 @@ function batchesIn(commit: Buffer): number {
 /** Acknowledgements of produce requests in WebSocket frames of a server. */
 function acknowledgementsIn(sent: Buffer): number {
   let count = 0
-  for (let at = 0; at + 2 <= sent.length && sent[at] === 0x82; ) {
+  for (let at = 0; at + 2 <= sent.length && sent[at] === 0x82;) {
     const short = sent[at + 1]! & 0x7f
     const headerBytes = short < 126 ? 2 : short === 126 ? 4 : 10
     const length = short < 126 ? short : short === 126 ? sent.readUInt16BE(at + 2) : sent.readUInt32BE(at + 6)
     const end = Math.min(sent.length, at + headerBytes + length)
-    for (let message = at + headerBytes; message + messageHeaderBytes <= end; ) {
+    for (let message = at + headerBytes; message + messageHeaderBytes <= end;) {
       const isGood = sent.readUInt16BE(message + 6) === MessageFlag.response
       if (sent.readUInt16BE(message + 4) === Api.Produce && isGood) count++
       message += sent.readUInt32BE(message) + 4
@@ -172,7 +172,7 @@ async function produce(port: number): Promise<void> {
   const client = await connect({ server: `127.0.0.1:${port}` })
   await client.admin().createTopic({ name: 'traced', partitions: 2 })
   const producer = client.producer({ lingerMs: 0 })
-  for (let count = 0; count < recordCount; ) {
+  for (let count = 0; count < recordCount;) {
     const sent: Promise<unknown>[] = []
     for (let burst = 0; burst < 1 + (count % 7); burst++) {
       const partition = count++ % 2

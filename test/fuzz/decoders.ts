@@ -108,7 +108,7 @@ export function decoderAttempts(): Readonly<Record<string, Attempt>> {
       view.over(batch, 0)
       // What the check passes, a reader can read.
       if (view.codec !== 0 || check.check(batch, batchHeaderBytes, batch.length, view.recordCount) !== 'ok') return
-      for (reader.over(view); reader.next(); ) void reader.headers
+      for (reader.over(view); reader.next();) void reader.headers
     },
     jsonBatch: (random) => {
       const batch = new MessageMaker(random, world, false).batch()

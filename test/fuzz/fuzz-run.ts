@@ -189,7 +189,7 @@ class FuzzRun {
   /** Looks at the broker as long as the run goes on. */
   private async watch(broker: BrokerProcess, ledger: Ledger): Promise<void> {
     const startMs = performance.now()
-    for (let saidMs = startMs; !this.isOver; ) {
+    for (let saidMs = startMs; !this.isOver;) {
       await pass(200)
       if (broker.hasEnded)
         return this.fail(`the broker ended with ${await broker.ended}: ${broker.complaint.slice(-3000)}`)
@@ -255,7 +255,7 @@ class FuzzRun {
       for (let count = random.between(1, 30); count > 0; count--) messages.push(maker.message(correlationId++))
       if (random.chance(0.5)) messages.push(maker.damagedMessage(correlationId++))
       this.figures.frames += messages.length
-      for (let at = 0; at < messages.length; ) {
+      for (let at = 0; at < messages.length;) {
         const end = at + random.pick([1, 1, 1, 2, 5])
         ws.send(joined(messages.slice(at, end)), false)
         at = end

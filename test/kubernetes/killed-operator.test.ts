@@ -44,7 +44,7 @@ describe('a cluster whose operator is killed after each step', function () {
 
   /** Gives the operator time for a step that it must not take. */
   async function writeFor(durationMs: number): Promise<void> {
-    for (const endMs = Date.now() + durationMs; Date.now() < endMs; ) await writesGoOn(producer)
+    for (const endMs = Date.now() + durationMs; Date.now() < endMs;) await writesGoOn(producer)
   }
 
   async function operate(kubeconfig: string): Promise<void> {

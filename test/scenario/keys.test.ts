@@ -50,7 +50,7 @@ describe('a topic by key', () => {
 
   async function allOf(query: string): Promise<{ key: string; value: unknown; partition: number }[]> {
     const items = []
-    for (let after = ''; ; ) {
+    for (let after = ''; ;) {
       const page = await http.ok(`GET ${query}${after}`)
       items.push(...page.items)
       if (page.next === null) return items

@@ -231,7 +231,7 @@ describe('the schema registry', () => {
     let answer = await produce()
     expect(answer).to.include({ errorCode: 0 })
     await registry.ask('DELETE /subjects/busy-value')
-    for (const endMs = Date.now() + 5000; answer.errorCode === 0 && Date.now() < endMs; ) answer = await produce()
+    for (const endMs = Date.now() + 5000; answer.errorCode === 0 && Date.now() < endMs;) answer = await produce()
     expect(answer).to.include({ errorCode: 87 })
     kafka.close()
   })

@@ -75,7 +75,7 @@ describe('names of groups', () => {
 
   it('are listed and described over HTTP', async () => {
     const found: string[] = []
-    for (let after: string | null = ''; after !== null; ) {
+    for (let after: string | null = ''; after !== null;) {
       const answer = await http(`/v1/groups?limit=1&after=${encodeURIComponent(after)}`)
       const page = (await answer.json()) as { items: { group: string }[]; aliases?: object; next: string | null }
       for (const { group } of page.items) {

@@ -106,7 +106,7 @@ export class Workload {
 
   private async readAll(path: string): Promise<Message[]> {
     const messages: Message[] = []
-    for (let offset = '-1'; ; ) {
+    for (let offset = '-1'; ;) {
       const { headers, text } = await this.request(`${path}?offset=${offset}`, {})
       messages.push(...JSON.parse(text))
       if ('stream-closed' in headers) return messages

@@ -68,7 +68,7 @@ export function recordsIn(bytes: Uint8Array): SeenRecord[] {
   const seen: SeenRecord[] = []
   const text = (field: Uint8Array | null) => (field === null ? null : Buffer.from(field).toString('latin1'))
   forEachBatch(bytes, 0, bytes.length, (batch) => {
-    for (const reader = new RecordReader().over(batch, decompress); reader.next(); ) {
+    for (const reader = new RecordReader().over(batch, decompress); reader.next();) {
       const headers = reader.headers.map(({ key, value }) => [key, text(value)])
       seen.push({
         offset: reader.offset,

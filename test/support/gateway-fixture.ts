@@ -407,7 +407,7 @@ export function batchOf(count: number, valueBytes = 10, label = 'v'): Uint8Array
 export function batchesIn(bytes: Uint8Array): { baseOffset: number; count: number; end: number }[] {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
   const found = []
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const baseOffset = Number(view.getBigInt64(at))
     const count = view.getInt32(at + 57)
     found.push({ baseOffset, count, end: baseOffset + count })

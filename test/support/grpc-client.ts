@@ -73,7 +73,7 @@ export class BareCall {
     let rest = Buffer.alloc(0)
     for (const event of ['response', 'trailers']) stream.on(event, (more) => Object.assign(trailers, more))
     stream.on('data', (chunk: Buffer) => {
-      for (rest = Buffer.concat([rest, chunk]); rest.length >= 5 && rest.length >= 5 + rest.readUInt32BE(1); ) {
+      for (rest = Buffer.concat([rest, chunk]); rest.length >= 5 && rest.length >= 5 + rest.readUInt32BE(1);) {
         const end = 5 + rest.readUInt32BE(1)
         const body = rest[0] === 1 ? gunzipSync(rest.subarray(5, end)) : rest.subarray(5, end)
         const json = toJson(output, fromBinary(output, body), { alwaysEmitImplicit: true })

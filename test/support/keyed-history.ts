@@ -20,7 +20,7 @@ export function recordsIn(bytes: Uint8Array): KeyedRecord[] {
   const records: KeyedRecord[] = []
   forEachBatch(bytes, 0, bytes.length, (batch) => {
     ok(batch.crcMatches(), `the batch at offset ${batch.baseOffset} fails its CRC`)
-    for (const reader = new RecordReader().over(batch, unpack); reader.next(); ) {
+    for (const reader = new RecordReader().over(batch, unpack); reader.next();) {
       records.push({ offset: reader.offset, key: textOf(reader.key), value: textOf(reader.value) })
     }
   })

@@ -64,7 +64,7 @@ export class Ledger {
 
   private async runOpenLoop(everyMs: number): Promise<void> {
     const unanswered = new Set<Promise<void>>()
-    for (let dueMs = performance.now(); this.isRunning && this.failure === undefined; ) {
+    for (let dueMs = performance.now(); this.isRunning && this.failure === undefined;) {
       const answered = this.send(dueMs)
       unanswered.add(answered)
       void answered.then(() => unanswered.delete(answered))

@@ -110,7 +110,7 @@ export function readFrom(disk: Disk, log: SegmentedLog, offset: number, maxBytes
 /** Everything from the log's start to its end. */
 export function readAll(disk: Disk, log: SegmentedLog): Uint8Array {
   const parts: Uint8Array[] = []
-  for (let offset = log.logStartOffset; offset < log.endOffset; ) {
+  for (let offset = log.logStartOffset; offset < log.endOffset;) {
     const bytes = readFrom(disk, log, offset, 700)
     parts.push(bytes)
     forEachBatch(bytes, 0, bytes.length, (batch) => (offset = batch.lastOffset + 1))

@@ -39,7 +39,7 @@ export async function plant(
   await createTopic(cluster, topic, logs.length, { migrating: 'true' })
   for (const [partition, log] of logs.entries()) {
     const writes = []
-    for (let endOffset = 0; endOffset < log.endOffset; ) {
+    for (let endOffset = 0; endOffset < log.endOffset;) {
       const offset = Math.max(endOffset, log.startOffset)
       const batches = exactBatches(committedIn(log.fetch(offset, random), offset, ''), offset, endOffset)
       writes.push(...batches.map(({ bytes }) => ({ topic, partition, bytes })))

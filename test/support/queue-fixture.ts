@@ -64,7 +64,7 @@ export class QueueFixture {
     for (const { partition, locks, batches } of taken) {
       forEachBatch(batches, 0, batches.length, (batch) => {
         if (!batch.crcMatches()) throw new Error('a taken batch fails its checksum')
-        for (const reader = new RecordReader().over(batch); reader.next(); ) {
+        for (const reader = new RecordReader().over(batch); reader.next();) {
           const { offset } = reader
           const { lock, attempt } = locks.find((one) => one.offset <= offset && offset < one.offset + one.count)!
           const text = Buffer.from(reader.value!).toString()

@@ -62,7 +62,7 @@ export class TerminalScreen {
     const text = this.rest + chunk
     this.rest = ''
     let plain = ''
-    for (let at = 0; at < text.length; ) {
+    for (let at = 0; at < text.length;) {
       const character = text[at]!
       if (character >= ' ') {
         plain += character

@@ -20,7 +20,7 @@ export function mistakeIn(
 ): string | undefined {
   const empty = paths.filter((path) => !hasTests(path))
   if (empty.length > 0) return `no test found in ${empty.join(', ')}`
-  for (const left = [...mochaArgs]; left.length > 0; ) {
+  for (const left = [...mochaArgs]; left.length > 0;) {
     const word = left.shift()!
     const [, name, value] = /^--?([^=]+)(=.*)?$/s.exec(word) ?? []
     if (name === undefined || switches.includes(name)) continue

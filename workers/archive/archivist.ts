@@ -92,7 +92,7 @@ export class Archivist {
 
   /** `step` returns the time until the next one. */
   private async repeat(what: string, alarm: Pick<Alarm, 'sleep'>, step: () => Promise<number>): Promise<void> {
-    for (let failures = 0; !this.isStopped; ) {
+    for (let failures = 0; !this.isStopped;) {
       let waitMs: number
       try {
         waitMs = await step()

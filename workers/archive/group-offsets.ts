@@ -37,7 +37,7 @@ export async function storedOffsets(objects: Objects, entry: PartitionEntry): Pr
   const reader = new RecordReader()
   for await (const { batches } of committedPieces(objects, entry, entry.start, entry.end)) {
     for (const batch of batches) {
-      for (reader.over(batch); reader.next(); ) {
+      for (reader.over(batch); reader.next();) {
         const { key, value } = reader
         const record = key?.[0] === 0 && key[1] === recordKinds.offset.type ? decodeRecord(key, value) : undefined
         if (record?.kind !== 'offset') continue

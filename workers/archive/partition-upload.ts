@@ -177,7 +177,7 @@ export class PartitionUpload {
     const { stable } = this.partition.cut
     let storing: Promise<void> | undefined
     try {
-      for (let offset = this.entry.chunkedEnd; offset < stable && (storing === undefined || !isOverdue()); ) {
+      for (let offset = this.entry.chunkedEnd; offset < stable && (storing === undefined || !isOverdue());) {
         const piece = await this.read('committed', offset, stable, { known })
         offset = piece.facts.endOffset
         await storing

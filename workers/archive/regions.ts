@@ -181,7 +181,7 @@ export class Regions {
     const { clock } = this.host
     if (clock.timeMs() - currentMs > silentIntervals * intervalMs) return true
     if (intervalMs > longestAwaitedMs) return false
-    for (const untilMs = clock.steadyMs() + intervalMs + longestRoundMs; clock.steadyMs() < untilMs; ) {
+    for (const untilMs = clock.steadyMs() + intervalMs + longestRoundMs; clock.steadyMs() < untilMs;) {
       if ((await this.archives.at('peer').newest())?.currentMs !== currentMs) return false
       await clock.sleep(intervalMs / 20)
     }

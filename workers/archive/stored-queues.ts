@@ -66,7 +66,7 @@ export class QueueRestore {
     }
     const { api, request, response } = restoreMessages.names
     await eachOf(host.image().topicByName(groupsTopicName)!.partitions, 4, async ({ partitionId }) => {
-      for (let after: string | undefined = ''; after !== undefined; ) {
+      for (let after: string | undefined = ''; after !== undefined;) {
         const answer: Uint8Array = await host.coordinate(partitionId, api, encode(request, { after }))
         const names = decode(response, answer)
         const others = names.filter((group) => !kept.has(group))
@@ -83,7 +83,7 @@ export class QueueRestore {
       const stored = new StoredQueues()
       for await (const { batches } of committedPieces(this.objects, entry, entry.start, entry.end)) {
         for (const batch of batches) {
-          for (reader.over(batch); reader.next(); ) if (reader.keyStart >= 0) stored.load(reader.key!, reader.value)
+          for (reader.over(batch); reader.next();) if (reader.keyStart >= 0) stored.load(reader.key!, reader.value)
         }
       }
       yield stored.queues

@@ -23,7 +23,7 @@ export function* outlineOf(batch: RecordBatchView): Sliced<JsonOutline> {
   const outline = new Map<number, number>()
   const base = batch.position + batchHeaderBytes
   try {
-    for (const reader = new RecordReader().over(batch); reader.next(); ) {
+    for (const reader = new RecordReader().over(batch); reader.next();) {
       if (reader.valueStart < 0) continue
       const scan = new ValueScan(batch.bytes.subarray(base, reader.valueEnd), reader.valueStart - base, outline)
       while (scan.advance()) yield

@@ -9,8 +9,7 @@ import { type CompactionJob, runCompaction } from './compaction/run-compaction.j
 import { scrub } from './scrub.js'
 
 export type Job =
-  | CompactionJob
-  | { readonly kind: 'scrub'; readonly dataFolder: string; readonly bytesPerSecond: number }
+  CompactionJob | { readonly kind: 'scrub'; readonly dataFolder: string; readonly bytesPerSecond: number }
 
 export default function run(job: Job): unknown {
   guardZlib()

@@ -92,7 +92,7 @@ export class PartitionIndex {
     const coverage = { startOffset, endOffset, lastBatchCrc }
     const writer = new RunWriter(this.cache.disk, pathOf(this.partition, coverage))
     try {
-      for (const entries = this.memory.cursor(); entries.next(); ) writer.add(entries.name, entries.mark)
+      for (const entries = this.memory.cursor(); entries.next();) writer.add(entries.name, entries.mark)
       this.runs.push(this.finish(writer, coverage))
     } finally {
       writer.discard()

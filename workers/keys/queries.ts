@@ -151,7 +151,7 @@ function select(index: PartitionIndex, query: KeyQuery): Selection {
 function selectRange(index: PartitionIndex, { key, fromOffset, belowOffset, isBackward, limit }: KeyQuery): Selection {
   const name = nameOfKey(bufferOf(key))
   const wanted: WantedRecord[] = []
-  for (let offset = isBackward ? belowOffset : fromOffset - 1; ; ) {
+  for (let offset = isBackward ? belowOffset : fromOffset - 1; ;) {
     offset = offsetOf((isBackward ? index.markBelow(name, offset) : index.markFrom(name, offset + 1)) ?? -1)
     if (offset < fromOffset || offset >= belowOffset) return { wanted }
     if (wanted.length === limit) return { wanted, next: { name, offset } }

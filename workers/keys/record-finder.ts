@@ -109,7 +109,7 @@ export class RecordFinder {
     if (!isWanted()) return
     let first: Ranked | undefined
     const records = new KeyedRecords(batch)
-    for (let sliceEndOffset = 0; isWanted() && records.nextToward(this.next()!.offset, recordsPerSlice); ) {
+    for (let sliceEndOffset = 0; isWanted() && records.nextToward(this.next()!.offset, recordsPerSlice);) {
       if (records.offset >= sliceEndOffset) {
         sliceEndOffset = records.offset + recordsPerSlice
         yield

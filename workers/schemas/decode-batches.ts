@@ -27,7 +27,7 @@ export function decodeBatches(task: TaskOf<'decode'>): ResultOf<'decode'> {
   let endMs: number | undefined
   for (const [batch, record] of readable(task)) {
     output.begin(batch)
-    for (let count = 0; record?.next(); ) {
+    for (let count = 0; record?.next();) {
       if (record.offset < task.fromOffset) continue
       const isOver = output.sizeBytes >= fullBytes || (count++ % 16 === 0 && performance.now() > (endMs ?? Infinity))
       const key = isOver ? null : decodePart(task, record, places[0])
@@ -51,7 +51,7 @@ function* readable({ batches, fromOffset }: TaskOf<'decode'>): Generator<[Record
     const hasRecords = hasRecordsFrom(batch, fromOffset)
     try {
       if (hasRecords && !batch.crcMatches()) return
-      if (hasRecords) for (record.over(batch, unpackedAhead); record.next(); );
+      if (hasRecords) for (record.over(batch, unpackedAhead); record.next(););
     } catch {
       return
     }

@@ -25,7 +25,7 @@ export function difference({ older, newer }: TaskOf<'difference'>): string[] {
     for (let j = bEnd - 1; j >= start; j--)
       common[cellOf(i, j)] = a[i] === b[j] ? at(i + 1, j + 1) + 1 : Math.max(at(i + 1, j), at(i, j + 1))
   }
-  for (let [i, j] = [start, start]; i < aEnd || j < bEnd; ) {
+  for (let [i, j] = [start, start]; i < aEnd || j < bEnd;) {
     if (i < aEnd && j < bEnd && a[i] === b[j]) {
       first.push(` ${after[j++]}`)
       i++

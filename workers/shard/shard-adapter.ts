@@ -283,7 +283,7 @@ export class ShardAdapter {
     if (this.shard.unopened.size > 0) return 0
     const { requests } = frontEnd.port
     let served = 0
-    for (const mark = requests.mark(); served < readsAheadPerTurn && requests.lookAhead(mark); ) {
+    for (const mark = requests.mark(); served < readsAheadPerTurn && requests.lookAhead(mark);) {
       if (!isRead(requests.type)) continue
       this.handle(frontEnd, requests)
       requests.retype(RequestType.served)

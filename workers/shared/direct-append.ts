@@ -52,7 +52,7 @@ export class DirectAppend {
     let filled = start
     let from = position
     for (const view of views) {
-      for (let taken = 0; taken < view.length; ) {
+      for (let taken = 0; taken < view.length;) {
         const count = Math.min(view.length - taken, stagingBytes - filled)
         // `set` copies shared memory byte by byte unless both sides are aligned alike: 256 KiB take 200 µs, not 25.
         this.memory.fill(view.subarray(taken, taken + count), filled, filled + count)

@@ -67,13 +67,7 @@ export interface ExpiredTombstones {
 
 /** `inSync` is the leader's reply to the status of a copy that is in sync. */
 export type PeerContent =
-  | RaftEnvelope
-  | PullRequest
-  | PullAnswer
-  | FollowerStatus
-  | Quiesce
-  | ExpiredTombstones
-  | { readonly kind: 'inSync' }
+  RaftEnvelope | PullRequest | PullAnswer | FollowerStatus | Quiesce | ExpiredTombstones | { readonly kind: 'inSync' }
 
 /** The set id of pulls for partitions that move. */
 export const noSet = -1

@@ -30,7 +30,7 @@ export function readRaftMessage(bytes: Uint8Array): RaftMessageFacts | undefined
   const entries: RaftEntry[] = []
   const facts = { type: 0, term: 0, index: 0, logTerm: 0, isRejection: false, entries, snapshotIndex: 0 }
   try {
-    for (const field = new Fields(bytes, 0, bytes.length); field.next(); ) {
+    for (const field = new Fields(bytes, 0, bytes.length); field.next();) {
       const { tag, value } = field
       if (tag === Tag.type) facts.type = value
       else if (tag === Tag.term) facts.term = value

@@ -39,7 +39,7 @@ export async function firstConsumerGroups(
   pageOf: (page: { readonly after: string; readonly limit: number }) => Promise<ListGroupsResponse>,
 ): Promise<{ groups: GroupInfo[]; hasMore: boolean }> {
   const groups: GroupInfo[] = []
-  for (let after = ''; ; ) {
+  for (let after = ''; ;) {
     const { groups: listed, next } = await pageOf({ after, limit: after === '' ? limit : 0 })
     groups.push(...listed.filter((one) => !isQueue(one)))
     if (next === '' || groups.length >= limit || !listed.some(isQueue))

@@ -244,7 +244,7 @@ export class GroupStore {
   walk(cursor: unknown, budgetBytes: number, others: () => Iterable<MachineRecord>): WalkedSlice {
     const live = (cursor as Generator<readonly MachineRecord[]> | undefined) ?? this.encodedRecords(others)
     const records: MachineRecord[] = []
-    for (let sizeBytes = 0; sizeBytes < budgetBytes; ) {
+    for (let sizeBytes = 0; sizeBytes < budgetBytes;) {
       const next = live.next()
       if (next.done === true) return { records, cursor: undefined }
       for (const encoded of next.value) {

@@ -124,7 +124,7 @@ export class LongWork {
 
   goOn(): void {
     const { assignments, backgroundTasks } = this
-    for (let items = 0; items < itemsPerCall && this.isWaiting && !this.hasWrittenMuch; ) {
+    for (let items = 0; items < itemsPerCall && this.isWaiting && !this.hasWrittenMuch;) {
       this.isBackgroundNext = backgroundTasks.length > 0 && (!this.isBackgroundNext || assignments.length === 0)
       const queue = this.isBackgroundNext ? backgroundTasks : assignments
       const task = queue.shift()!

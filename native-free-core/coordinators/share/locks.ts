@@ -149,7 +149,7 @@ export class Locks {
       endOffset = range.offset + range.count
     }
     for (const range of ranges) {
-      for (let offset = range.offset; offset < range.offset + range.count; ) {
+      for (let offset = range.offset; offset < range.offset + range.count;) {
         const whole = window.runAt(offset)!
         if (whole.offset < offset) this.splitLocked(group, window, whole, offset - whole.offset)
         const run = this.splitLocked(group, window, whole, range.offset + range.count - offset)
@@ -328,7 +328,7 @@ function withoutFinished({ startOffset }: JobWindow, ranges: readonly Settled[])
 }
 
 function holds(window: JobWindow, worker: string, { offset, count, lock }: Settled): boolean {
-  for (let at = offset; at < offset + count; ) {
+  for (let at = offset; at < offset + count;) {
     const run = window.runAt(at)
     if (run?.state !== 'locked') return false
     if (lock < 0 ? run.worker !== worker : run.lock !== lock) return false

@@ -81,7 +81,7 @@ export class ScanResults {
       if (left-- === 0) return false
       this.locks.expire(group, window, run)
     }
-    for (let run = runs.first; run !== undefined && run.offset < startOffset; ) {
+    for (let run = runs.first; run !== undefined && run.offset < startOffset;) {
       const nextOffset = run.endOffset
       // A worker already has a locked job, and a dying one still gets a letter.
       if (run.state !== 'locked' && run.state !== 'dying') {

@@ -268,7 +268,7 @@ export class ShareGroup implements WindowOwner {
     for (const [id, { facts }] of this.members) if (!this.isDeleted) yield memberRecord(this.id, id, facts)
     for (const window of this.windows()) {
       const { topicId, partition, partitionId } = window
-      for (let offset = -1; this.windowAt(window) === window; ) {
+      for (let offset = -1; this.windowAt(window) === window;) {
         const runs = window.runs.slice(offset, runsPerRecord)
         offset = runs.at(-1)?.endOffset ?? 0
         const change = { topicId, partition, partitionId, kind: 'changed', cursors: window.cursors, runs } as const

@@ -111,7 +111,7 @@ export class TransactionStore {
   walk(cursor: unknown, budgetBytes: number): WalkedSlice {
     const live = (cursor as Generator<Transaction> | undefined) ?? this.all()
     const records: MachineRecord[] = []
-    for (let sizeBytes = 0; sizeBytes < budgetBytes; ) {
+    for (let sizeBytes = 0; sizeBytes < budgetBytes;) {
       const next = live.next()
       if (next.done === true) return { records, cursor: undefined }
       const { record } = next.value

@@ -27,7 +27,7 @@ export function unpackSmallLz4(bytes: Uint8Array): Uint8Array | undefined {
   if (bytes.length < headerBytes + 4 || view.getUint32(0, true) !== magic) return undefined
   const maxBlockBytes = blockLimits.get(view.getUint32(4) >>> 8)
   if (maxBlockBytes === undefined) return undefined
-  for (let at = headerBytes, into = 0; into >= 0; ) {
+  for (let at = headerBytes, into = 0; into >= 0;) {
     const word = view.getInt32(at, true)
     const start = at + 4
     if (word === 0) return start === bytes.length ? output.subarray(0, into) : undefined

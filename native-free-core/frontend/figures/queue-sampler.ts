@@ -89,7 +89,7 @@ export class QueueSampler {
     }
     const queues = new Map<string, QueueSample>()
     const all = { prefix: '', limit: queuesPerPage, groups: Grant.all, visible: Grant.all }
-    for (let [after, hasMore] = ['', true]; hasMore; ) {
+    for (let [after, hasMore] = ['', true]; hasMore;) {
       const page = await link.askAt(brokerCaller, coordinator, 'list', { ...all, after })
       for (const one of await Promise.all(
         page.queues.map((one) => withCountedJobs<QueueSummary>(this.services, one)),

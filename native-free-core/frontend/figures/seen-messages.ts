@@ -78,7 +78,7 @@ export function seeMessages(
   const view = new DataView(frame.buffer, frame.byteOffset, frame.byteLength)
   let isWanted = true
   let left = 0
-  for (let at = 0; at + messageHeaderBytes <= frame.length; ) {
+  for (let at = 0; at + messageHeaderBytes <= frame.length;) {
     const sizeBytes = 4 + view.getUint32(at)
     const api = view.getUint16(at + 4)
     if (sizeBytes < messageHeaderBytes || at + sizeBytes > frame.length) break

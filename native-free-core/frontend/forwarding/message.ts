@@ -125,7 +125,7 @@ export function writeMessage(packet: Uint8Array, at: number, id: number, message
 /** Throws MALFORMED_FRAME. */
 export function readMessages(packet: Uint8Array, take: (id: number, message: Message) => void): void {
   const view = viewOf(packet)
-  for (let at = 0; at < packet.length; ) {
+  for (let at = 0; at < packet.length;) {
     const start = at + headBytes
     const end = start > packet.length ? start : start + view.getUint32(at, true)
     if (end > packet.length) throw malformed(`a message ends at byte ${end} of ${packet.length}`)

@@ -48,7 +48,7 @@ export async function consumerGroupPage(
 ): Promise<codecs.ListGroupsResponse> {
   const limit = Math.min(request.limit || maxListed, maxListed)
   const groups: codecs.GroupInfo[] = []
-  for (let { after } = request; ; ) {
+  for (let { after } = request; ;) {
     const page = await listPage(proxy, caller, {
       ...request,
       after,

@@ -106,7 +106,7 @@ export class Queues {
   private async ask(caller: QueueCaller, take: Take, watcher: number): Promise<Answered<'take'>> {
     const { settlements } = take
     const stale: number[] = []
-    for (let first = 0; ; ) {
+    for (let first = 0; ;) {
       const end = pieceEnd(settlements, first)
       const rest = end === settlements.length ? { watcher } : { watcher: 0, maxRecords: 0 }
       const answer = await this.link.ask(caller, 'take', {

@@ -105,7 +105,7 @@ export class WaitingTakes {
     const linesHere = (): Line[] =>
       [...this.lines.values()].filter((line) => line.coordinator.partitionId === partitionId)
     this.watched.add(partitionId)
-    for (let isNeeded = true; isNeeded; ) {
+    for (let isNeeded = true; isNeeded;) {
       const groups = await this.link
         .askAt(brokerCaller, coordinator, 'watch', { watcher: this.id })
         .catch(() => new Promise<null>((resolve) => this.loop.after(retryMs, () => resolve(null))))

@@ -41,7 +41,7 @@ export async function offsetForTime(
   const { questions, context } = services
   if (timestampMs < 0 && timestampMs !== largestTime) return questions.of(caller).offsetAt(partitionId, timestampMs)
   let best: TimestampOffset = { offset: -1, timestamp: -1 }
-  for (let fromOffset = 0; ; ) {
+  for (let fromOffset = 0; ;) {
     const first = await searchTiers(services, caller, partitionId, timestampMs, fromOffset)
     const searched = first.isRough
       ? await searchesOf(services).run(caller.account, () =>
@@ -72,7 +72,7 @@ async function searchTiers(
   fromOffset: number,
 ): Promise<TimestampOffset> {
   const { loop } = services.context
-  for (const startMs = loop.nowMs(); ; ) {
+  for (const startMs = loop.nowMs(); ;) {
     const found = await services.questions.of(caller).searchTime(partitionId, timestampMs, fromOffset)
     if (found !== undefined) return found
     const waitedMs = loop.nowMs() - startMs

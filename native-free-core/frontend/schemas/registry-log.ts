@@ -138,7 +138,7 @@ export class RegistryLog {
   ): Promise<Result> {
     const results = new Map<string, Result>()
     this.attempts.clear()
-    for (let failure: StreamBusError | undefined; ; ) {
+    for (let failure: StreamBusError | undefined; ;) {
       await this.catchUp()
       for (const [id, result] of results) if (this.attempts.get(id) === true) return result
       if (this.store.nowMs() - startMs > patienceMs)
@@ -179,7 +179,7 @@ export class RegistryLog {
       const { start, keys } = await this.write(({ rows, nextId }) => {
         return { result: { start: this.nextOffset, keys: [...rows.keys()] }, put: [{ kind: 'counter', nextId }] }
       })
-      for (let done = 0; done < keys.length; ) done = await this.write((state) => this.rewrite(state, keys, done))
+      for (let done = 0; done < keys.length;) done = await this.write((state) => this.rewrite(state, keys, done))
       await this.store.trim(start)
       await this.catchUp()
     } catch (error) {

@@ -57,7 +57,7 @@ export class SchemaChecks {
     }
     try {
       const record = new BoundedReader().over(batch, records && (() => records))
-      for (let parts = 0, known: SchemaKey = 0; record.next(); ) {
+      for (let parts = 0, known: SchemaKey = 0; record.next();) {
         if ((parts += 1 + record.headerCount) > maxParts) return false
         const key = this.place.keyOf(record)
         if (key === known || record.valueStart < 0) continue

@@ -40,7 +40,7 @@ export function schemasTopic(services: BaseServices, warn: LogStore['warn']): Lo
       forEachBatch(bytes, 0, bytes.length, (batch) => {
         const problem = batch.validate()
         if (problem !== 'ok') throw batchError(problem, `${schemasTopicName}: the batch at offset ${batch.baseOffset}`)
-        for (const record = new RecordReader().over(batch); record.next(); )
+        for (const record = new RecordReader().over(batch); record.next();)
           records.push({ offset: record.offset, key: record.key!, value: record.value! })
       })
       if (records.length > 0) return records

@@ -72,7 +72,7 @@ export async function standingsOf(
     for (const [position, index] of indexes.entries()) standings[index] = answers[position]!
   }
   const askShard = async (indexes: readonly number[]): Promise<void> => {
-    for (let start = 0, requestCount = 1; start < indexes.length; ) {
+    for (let start = 0, requestCount = 1; start < indexes.length;) {
       const wave = indexes.slice(start, start + requestCount * maxUnreadOffsets)
       const requests: Promise<void>[] = []
       for (let at = 0; at < wave.length; at += maxUnreadOffsets)

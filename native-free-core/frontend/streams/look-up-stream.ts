@@ -22,14 +22,13 @@ export async function lookUpStream(
   const last = streamHeaderIn(record.headers)
   const headers: Uint8Array[] = []
   const reader = new RecordReader()
-  for (let fromOffset = readStreamHeader(last).listsOffset ?? -1; fromOffset >= 0; ) {
+  for (let fromOffset = readStreamHeader(last).listsOffset ?? -1; fromOffset >= 0;) {
     const range = { coverOffset: endOffset, fromOffset, belowOffset: record.offset }
     const { batches, nextOffset } = await index.batches(partitionId, key, range)
     forEachBatch(batches, 0, batches.length, (batch) => {
       fromOffset = batch.lastOffset + 1
       if (batch.lastOffset >= record.offset) return
-      for (reader.over(batch); reader.next(); )
-        if (reader.headerCount > 0) headers.push(streamHeaderIn(reader.headers)!)
+      for (reader.over(batch); reader.next();) if (reader.headerCount > 0) headers.push(streamHeaderIn(reader.headers)!)
     })
     fromOffset = nextOffset < 0 || fromOffset >= record.offset ? -1 : Math.max(fromOffset, nextOffset)
   }

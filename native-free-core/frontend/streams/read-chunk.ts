@@ -46,7 +46,7 @@ export async function readChunk(stream: StoredStream, snapshot: StreamSnapshot, 
 export async function endOfAppend(stream: StoredStream, snapshot: StreamSnapshot, position: number): Promise<number> {
   const leg = (await legsOf(stream, snapshot, position))[0]!
   if (position === leg.until) return position
-  for (let offset = await findOffset(leg, position); ; ) {
+  for (let offset = await findOffset(leg, position); ;) {
     const { batches } = await leg.stream.page(leg.state, offset, { limit: 16 })
     if (batches.length === 0) throw await whyMissing(stream, snapshot.state, position)
     const found = batches.find(({ state }) => state.position > position)

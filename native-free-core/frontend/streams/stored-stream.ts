@@ -59,7 +59,7 @@ export class StoredStream {
   async page(state: StreamState, offset: number, most: { limit: number } | { maxBytes: number }): Promise<BatchPage> {
     const belowOffset = state.lastOffset + 1
     const batches: StreamBatch[] = []
-    for (let fromOffset = offset; fromOffset >= 0 && fromOffset < belowOffset; ) {
+    for (let fromOffset = offset; fromOffset >= 0 && fromOffset < belowOffset;) {
       const range = { fromOffset, belowOffset, coverOffset: belowOffset, ...most }
       const found = await this.services.keys.of(this.caller).batches(this.partitionId, encodeUtf8(this.path), range)
       forEachBatch(found.batches, 0, found.batches.length, (batch) => batches.push(readStreamBatch(batch)))

@@ -30,7 +30,7 @@ export function* messagesOf(contentType: string, sent: Uint8Array): Sliced<Uint8
   const scanner = new JsonScanner(fixedLimits.jsonValueLevels).over(body, 0, body.length)
   const isArray = scanner.enter(openBracket)
   const messages: Uint8Array[] = []
-  for (let sliceEnd = sliceBytes; isArray ? scanner.next(closeBracket) : messages.length === 0; ) {
+  for (let sliceEnd = sliceBytes; isArray ? scanner.next(closeBracket) : messages.length === 0;) {
     if (scanner.isAtEnd()) throw notJson(scanner)
     const start = scanner.position
     if (!(scanner.skipSlice() ?? (yield* scanner.skipRest()))) throw notJson(scanner)

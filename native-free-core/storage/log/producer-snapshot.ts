@@ -138,7 +138,7 @@ function lastOffsetAt(view: DataView, at: number): number {
 /** The offset of each producer's last record, in the order of the file. */
 export function lastOffsetsIn(view: DataView): number[] {
   const offsets: number[] = []
-  for (let at: number = SnapshotLayout.entriesAt; at < view.byteLength; ) {
+  for (let at: number = SnapshotLayout.entriesAt; at < view.byteLength;) {
     at = endOfProducer(view, at)
     offsets.push(lastOffsetAt(view, at - snapshotEntryBytes))
   }

@@ -389,7 +389,7 @@ export class ProducerState {
     const view = checkedSnapshot(bytes)
     const state = new ProducerState()
     const oldest = oldestOfNewest(lastOffsetsIn(view), most)
-    for (let at: number = SnapshotLayout.entriesAt; at < bytes.length; ) {
+    for (let at: number = SnapshotLayout.entriesAt; at < bytes.length;) {
       const endAt = endOfProducer(view, at)
       const { producerId, batch, transactionFirstOffset } = readSnapshotEntry(view, endAt - snapshotEntryBytes)
       const isKept = batch.lastOffset >= oldest || transactionFirstOffset >= 0 || producerId < 0

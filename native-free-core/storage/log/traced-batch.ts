@@ -18,7 +18,7 @@ export function tracedBatch(bytes: Uint8Array, added: readonly HeaderBytes[], ma
   if (added.length === 0) return bytes
   const batch = new RecordBatchView(bytes)
   const builder = new RecordBatchBuilder(bytes.length)
-  for (const record = new RecordReader().over(batch); record.next(); ) {
+  for (const record = new RecordReader().over(batch); record.next();) {
     const headers = record.headerCount === 0 ? added : joinedHeaders(record, added)
     if (builder.append(record.key, record.value, record.timestamp, headers) > maxBytes) return bytes
   }

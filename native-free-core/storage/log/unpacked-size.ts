@@ -152,7 +152,7 @@ function zstdFrameEnd(bytes: Uint8Array, start: number, total: { unpackedBytes: 
   const dictionaryBytes = [0, 1, 2, 4][descriptor & 3]!
   const blockBytes = isSingleSegment ? zstdMaxBlockBytes : zstdBlockBytes(byteAt(bytes, start + 5))
   let position = start + 5 + (isSingleSegment ? 0 : 1) + dictionaryBytes + sizeBytes
-  for (let isLast = false; !isLast; ) {
+  for (let isLast = false; !isLast;) {
     const header = byteAt(bytes, position) | (byteAt(bytes, position + 1) << 8) | (byteAt(bytes, position + 2) << 16)
     isLast = (header & 1) === 1
     const type = (header >> 1) & 3

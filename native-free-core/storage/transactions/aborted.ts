@@ -75,7 +75,7 @@ export function isAbortedBy(range: AbortedRange, batch: RecordBatchView): boolea
 export function emptyAborted(bytes: Uint8Array, start: number, end: number, aborted: readonly AbortedRange[]): number {
   const batch = new RecordBatchView(bytes)
   let into = start
-  for (let at = start; at < end; ) {
+  for (let at = start; at < end;) {
     const { sizeBytes, isTransactional } = batch.over(bytes, at)
     const isAborted = isTransactional && aborted.some((range) => isAbortedBy(range, batch))
     const keptBytes = isAborted ? batchHeaderBytes : sizeBytes

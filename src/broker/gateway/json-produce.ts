@@ -138,7 +138,7 @@ class RecordsReader {
     if (!scanner.enter(openBracket)) {
       throw invalid(`produce: records is ${frame.shown(start, end)}; expected an array of objects`)
     }
-    for (let sliceEnd = start + sliceBytes; scanner.next(closeBracket); ) {
+    for (let sliceEnd = start + sliceBytes; scanner.next(closeBracket);) {
       if (scanner.position > sliceEnd) {
         yield
         sliceEnd = scanner.position + sliceBytes

@@ -168,7 +168,7 @@ export class JsonRecords {
   private readSome(limit: number): void {
     const { reader } = this
     try {
-      for (let work = 0; work < workBytes && this.hasSpace(limit); ) {
+      for (let work = 0; work < workBytes && this.hasSpace(limit);) {
         if (!reader.next()) return this.close()
         const recordBytes = recordWorkBytes + reader.valueEnd - reader.valueStart + reader.keyEnd - reader.keyStart
         work += recordBytes

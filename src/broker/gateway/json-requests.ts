@@ -98,7 +98,7 @@ export class RequestFrame extends JsonBytes {
     if (!scanner.enter(openBrace)) {
       throw malformed(`the frame is ${this.shown(0, frame.length)}; expected an object such as {"id":1,"op":"ping"}`)
     }
-    for (let fieldCount = 0; scanner.next(closeBrace); ) {
+    for (let fieldCount = 0; scanner.next(closeBrace);) {
       const { nameStart, nameEnd, position } = scanner
       if (!(scanner.skipSlice() ?? (yield* scanner.skipRest()))) throw this.broken(scanner)
       if (++fieldCount > maxFields) continue

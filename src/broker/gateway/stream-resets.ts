@@ -2,7 +2,7 @@
  * How many streams of HTTP/2 a client may reset. Each cancelled call is a reset, so honest clients send many.
  * Runs on: main. Touches: connections that reset streams without having authenticated.
  *
- * By default, Node.js allows 1,000 resets and then 33 a second. At that limit it breaks the open streams, so we raise it.
+ * By default, Node.js allows 1,000 resets and then 33 a second. Beyond that it breaks open streams, so we raise it.
  */
 import type { Http2Session } from 'node:http2'
 import type { NodeConnection } from './node-connection.js'

@@ -59,7 +59,7 @@ function readStart(path: string): Uint8Array {
   const bytes = new Uint8Array(maxFileBytes + 1)
   const file = openSync(path, 'r')
   try {
-    for (let filled = 0; ; ) {
+    for (let filled = 0; ;) {
       const readBytes = readSync(file, bytes, filled, bytes.length - filled, null)
       if (readBytes === 0) return bytes.subarray(0, filled)
       filled += readBytes

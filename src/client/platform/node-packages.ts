@@ -5,7 +5,7 @@
 import * as modules from 'node:module'
 import { isAbsolute } from 'node:path'
 
-/** A bundle for CommonJS has its own place in `__filename`. Its `import.meta.url` is missing, or that of the sources. */
+/** A bundle for CommonJS has its own place in `__filename`. Its `import.meta.url` is missing or wrong. */
 const place = typeof __filename === 'string' && isAbsolute(__filename) ? __filename : import.meta.url
 
 /** Throws if the package isn't installed. */

@@ -75,7 +75,7 @@ export class GroupAdmin {
     this.connection.checkOptions('listGroups()', options, listNames)
     const { prefix = '', signal } = options
     const found: GroupInfo[] = []
-    for (let after = ''; ; ) {
+    for (let after = ''; ;) {
       const { groups, next } = await this.connection.request(listGroups({ prefix, after, limit: 0 }), { signal })
       found.push(...groups)
       if (next === '') return found

@@ -82,7 +82,7 @@ export class JobRunner<Value, Key> {
     const deadlineMs = performance.now() + timeoutMs
     let index = 0
     forEachBatch(batches, 0, batches.length, (batch) => {
-      for (const reader = this.reader.over(batch); reader.next(); ) {
+      for (const reader = this.reader.over(batch); reader.next();) {
         while (reader.offset >= locks[index]!.offset + locks[index]!.count) index++
         const attempt = new Attempt(
           new ConsumedRecord(origin, reader),

@@ -13,8 +13,7 @@ export const maxWriterSchemas = 1000
 const problemKeptMs = 10_000
 
 type Entry<Parsed> =
-  | { readonly schema: Parsed; readonly start: number }
-  | { readonly problem: string; readonly untilMs: number }
+  { readonly schema: Parsed; readonly start: number } | { readonly problem: string; readonly untilMs: number }
 
 export function present(bytes: Uint8Array | null): Uint8Array {
   if (bytes === null) throw new Error('there is none; a codec made by nullable() takes that')

@@ -32,7 +32,7 @@ export function freePorts(count: number): Promise<number> {
 }
 
 async function take(count: number): Promise<number> {
-  for (let found = 0; ; ) {
+  for (let found = 0; ;) {
     if (next + count - found > end) {
       await claimBlock()
       found = 0

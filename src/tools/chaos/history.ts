@@ -22,9 +22,7 @@ interface Read {
 }
 
 export type Operation =
-  | Append
-  | (Read & { readonly op: 'latest' })
-  | (Read & { readonly op: 'fetch'; readonly ids: readonly number[] })
+  Append | (Read & { readonly op: 'latest' }) | (Read & { readonly op: 'fetch'; readonly ids: readonly number[] })
 
 /** Represents a damaged record, or an offset without a record. */
 export const noRecord = -1

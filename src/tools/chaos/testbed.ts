@@ -79,7 +79,7 @@ export class Testbed {
   async layout(): Promise<Layout> {
     const brokerConnection = this.brokerConnections[0]!
     const admin = brokerConnection.client.admin()
-    for (const endMs = performance.now() + healthTimeoutMs; ; ) {
+    for (const endMs = performance.now() + healthTimeoutMs; ;) {
       throwIfUnhealthy(await waitUntilHealthy(this.brokerConnections, healthTimeoutMs))
       const { metadataLeader } = await brokerConnection.document()
       const internal = await admin.listTopics({ names: ['__consumer_offsets', '__transaction_state'] })

@@ -149,7 +149,7 @@ export class Workload {
 
   private async readCopy(brokerConnection: BrokerConnection, partition: number, end: number): Promise<number[]> {
     const log: number[] = []
-    for (let progressMs = this.nowMs; log.length < end; ) {
+    for (let progressMs = this.nowMs; log.length < end;) {
       const ids = await this.fetch(brokerConnection, partition, log.length, finalReadMs)
       for (const id of ids) log.push(id)
       if (ids.length > 0) progressMs = this.nowMs
@@ -186,7 +186,7 @@ export class Workload {
     const ids: number[] = []
     forEachBatch(batches, 0, batches.length, (batch) => {
       const isSound = batch.crcMatches()
-      for (const record = new RecordReader().over(batch); record.next(); ) {
+      for (const record = new RecordReader().over(batch); record.next();) {
         if (record.offset < offset) continue
         ids.push(isSound && record.offset === offset + ids.length ? this.idOf(record.value) : noRecord)
       }

@@ -30,12 +30,7 @@ export const resultPartitions = 3
 
 /** What becomes of a batch that the client produces. */
 export type ProduceOutcome =
-  | 'answer'
-  | 'lose the request'
-  | 'lose the answer'
-  | 'answer twice'
-  | 'answer late'
-  | { readonly refuse: ErrorName }
+  'answer' | 'lose the request' | 'lose the answer' | 'answer twice' | 'answer late' | { readonly refuse: ErrorName }
 
 export interface Attempt {
   readonly batch: RecordBatchView

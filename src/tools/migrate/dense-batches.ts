@@ -61,7 +61,7 @@ export function denseBatches(
       send(batch)
       continue
     }
-    for (const records = new Records(batch); records.next(); ) {
+    for (const records = new Records(batch); records.next();) {
       if (records.offset < fromOffset || !place(records.offset)) continue
       if (packer.sizeBytes + recordHeadBytes + records.bodyEnd - records.bodyStart > budgetBytes) flush()
       if (packer.count === 0 || batch.codec !== 0) codec = batch.codec

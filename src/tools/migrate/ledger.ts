@@ -113,7 +113,7 @@ export class Ledger {
         endOffset,
       )
       for (let batch = await reader.nextBatch(); batch !== undefined; batch = await reader.nextBatch()) {
-        for (const records = new RecordReader().over(batch, decompress); records.next(); )
+        for (const records = new RecordReader().over(batch, decompress); records.next();)
           this.apply(this.parse(records), records.timestamp)
         this.readOffset = batch.lastOffset + 1
       }

@@ -57,7 +57,7 @@ export class Ballast {
   private async digestAt(brokerConnection: BrokerConnection, partitionId: number): Promise<string> {
     const hash = createHash('sha1')
     const endMs = performance.now() + patienceMs
-    for (let offset = this.start; offset < this.end; ) {
+    for (let offset = this.start; offset < this.end;) {
       if (performance.now() > endMs)
         throw new Error(`the ballast on broker ${brokerConnection.brokerId} ends at ${offset}`)
       const { batches } = await brokerConnection.fetch(partitionId, offset, patienceMs)

@@ -54,7 +54,7 @@ export class RawWorker {
   private work({ partition, locks, batches }: TakenJobs): { id: string; attempt: number; settlement: JobSettlement }[] {
     const jobs: ReturnType<RawWorker['work']> = []
     forEachBatch(batches, 0, batches.length, (batch) => {
-      for (const reader = new RecordReader().over(batch); reader.next(); ) {
+      for (const reader = new RecordReader().over(batch); reader.next();) {
         const { offset } = reader
         const { lock, attempt } = locks.find((one) => one.offset <= offset && offset < one.offset + one.count)!
         const value = JSON.parse(Buffer.from(reader.value!).toString()) as JobValue

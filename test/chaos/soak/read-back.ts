@@ -58,7 +58,7 @@ async function readJson<Body>(login: Login, path: string): Promise<Body> {
 
 async function readStream(login: Login, topic: string): Promise<Held[]> {
   const records: Held[] = []
-  for (let from = '-1'; ; ) {
+  for (let from = '-1'; ;) {
     const [{ headers }, body] = await fetchFrom(login, `/v1/topics/${topic}/stream/probe?offset=${from}`)
     for (const value of JSON.parse(body) as string[])
       records.push({ partition: 0, offset: records.length, key: '', value })

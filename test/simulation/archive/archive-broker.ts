@@ -127,7 +127,7 @@ export class ArchiveBroker implements ArchiveHost {
       await this.travel()
     }
     if (cluster.time.isFaulty(0.02)) throw lost()
-    for (const { version } = cluster.image; this.current.version < version; ) await this.pause(10)
+    for (const { version } = cluster.image; this.current.version < version;) await this.pause(10)
   }
 
   ask(brokerId: number, call: string, args: unknown, timeoutMs: number): Promise<unknown> {

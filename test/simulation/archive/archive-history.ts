@@ -154,7 +154,7 @@ class Story {
 
   private async chores(cluster: ArchiveCluster, durationMs: number): Promise<void> {
     const { time } = this
-    for (const untilMs = time.nowMs + durationMs; time.nowMs < untilMs; ) {
+    for (const untilMs = time.nowMs + durationMs; time.nowMs < untilMs;) {
       await time.sleep(200, 2500)
       await this.operator.chore(cluster)
     }

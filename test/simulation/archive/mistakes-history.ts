@@ -74,7 +74,7 @@ class Mistakes {
     )
     time.hasFaults = world.copies.mayBeCutOff = time.random.seed % 2 === 1
     const running: Promise<unknown>[] = []
-    for (const untilMs = time.nowMs + mistakesMs; time.nowMs < untilMs; ) {
+    for (const untilMs = time.nowMs + mistakesMs; time.nowMs < untilMs;) {
       await time.sleep(1, time.random.pick([50, 1000, 4000]))
       running.push(time.attempt(() => this.mistake(time.random.below(2))))
     }

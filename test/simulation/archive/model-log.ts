@@ -53,7 +53,7 @@ export function batchOf(records, timeMs: number, options = {}): Uint8Array {
 export function entriesOf(batch: RecordBatchView): Entry[] {
   const entries: Entry[] = []
   if (batch.isControl || batch.recordCount === 0) return entries
-  for (const reader = new RecordReader().over(batch); reader.next(); ) {
+  for (const reader = new RecordReader().over(batch); reader.next();) {
     entries.push({
       offset: reader.offset,
       key: textOf(reader.key)!,

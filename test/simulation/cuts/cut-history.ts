@@ -111,7 +111,7 @@ class CutHistory {
   private pass(durationMs: number): void {
     const { network, brokers, clients, judge } = this
     judge.restartClocks()
-    for (const untilMs = network.nowMs + durationMs; network.nowMs < untilMs; ) {
+    for (const untilMs = network.nowMs + durationMs; network.nowMs < untilMs;) {
       network.nowMs += stepMs
       for (const broker of brokers) if (network.runs(broker.id)) broker.step()
       for (const client of clients) client.step(brokers)

@@ -105,7 +105,7 @@ export class SimWorker {
   private start({ partition, ranges, batches }: TakenPart): void {
     const values = new Map<number, string>()
     for (const batch of batches) {
-      for (const reader = new RecordReader().over(new RecordBatchView(batch)); reader.next(); ) {
+      for (const reader = new RecordReader().over(new RecordBatchView(batch)); reader.next();) {
         values.set(reader.offset, decodeUtf8(reader.value!, 0, reader.value!.length))
       }
     }

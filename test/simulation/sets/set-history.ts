@@ -112,7 +112,7 @@ class SetHistory {
   private lull(): void {
     const { cluster } = this
     this.note('a lull')
-    for (const endMs = cluster.nowMs + 1000; cluster.nowMs < endMs; ) cluster.step()
+    for (const endMs = cluster.nowMs + 1000; cluster.nowMs < endMs;) cluster.step()
   }
 
   private inject(kind: string): void {

@@ -40,7 +40,7 @@ class TransactionHistory {
     cluster.troubleChance = 0
     await this.until(() => (this.runningCount > 0 ? 'a request has no answer' : undefined))
     // Late requests may still begin a transaction.
-    for (const endMs = sets.nowMs + 1600; sets.nowMs < endMs; ) await this.step()
+    for (const endMs = sets.nowMs + 1600; sets.nowMs < endMs;) await this.step()
     await this.until(() => cluster.complaint())
     for (const broker of sets.brokers) broker.crash('power cut', 0)
     await this.until(() => cluster.complaint())

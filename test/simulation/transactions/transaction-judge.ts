@@ -80,7 +80,7 @@ export class TransactionJudge {
     forEachBatch(bytes, 0, bytes.length, (batch) => {
       if (batch.validate() !== 'ok') throw new Error(`a reader got a damaged batch in partition ${partitionId}`)
       endOffset = batch.lastOffset + 1
-      for (const reader = new RecordReader().over(batch); !batch.isControl && reader.next(); ) {
+      for (const reader = new RecordReader().over(batch); !batch.isControl && reader.next();) {
         const attempt = this.attemptIn(reader)
         const { outcome, number } = attempt
         if (outcome === 'open' || outcome === 'aborted')

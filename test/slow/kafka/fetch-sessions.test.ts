@@ -131,7 +131,7 @@ describe("Kafka's consumers", () => {
       }
       const writing = write()
       const session = new Session(reader, 'history')
-      for (let moved = atZero(partitionCount); read.flat().length < recordCount; ) {
+      for (let moved = atZero(partitionCount); read.flat().length < recordCount;) {
         const { answers } = await session.fetch(moved, { maxWaitMs: 30_000, maxBytes: random.pick([1, 1e6]) })
         const served = answers.filter(({ records }) => records!.length > 0)
         moved = Object.fromEntries(
@@ -224,7 +224,7 @@ describe("Kafka's consumers", () => {
       for (let index = 0; index < 3 * count; index++) {
         await writer.produce('uneven', batchOf([String(index).padEnd(random.pick([9, 5000, 120_000]), '.')]), index % 3)
       }
-      for (const offsets = [0, 0, 0]; Math.min(...offsets) < count; ) {
+      for (const offsets = [0, 0, 0]; Math.min(...offsets) < count;) {
         const maxBytes = random.pick([150_000, 300_000, 300_000, 1_500_000])
         const answers = await reader.fetch('uneven', offsets, { maxBytes })
         expect(answers.reduce((sum, { records }) => sum + records!.length, 0)).to.be.within(1, maxBytes)

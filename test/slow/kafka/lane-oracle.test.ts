@@ -60,7 +60,7 @@ async function play(options: object, rounds: Request[][], usedMetric: string) {
 async function storedIn(client: Awaited<ReturnType<KafkaFixture['connect']>>, topic: string): Promise<string[]> {
   const offsets = Array<number>(inventedPartitions).fill(0)
   const logs = offsets.map(() => '')
-  for (let hasMore = true; hasMore; ) {
+  for (let hasMore = true; hasMore;) {
     hasMore = false
     for (const [partition, { records, highWatermark }] of (await client.fetch(topic, offsets)).entries()) {
       const bytes = Buffer.from(records!)

@@ -51,7 +51,7 @@ describe('a change of the archivist', () => {
         regions.finishSwitch = async (outcome) => {
           if (outcome.isFinal) {
             east.elect((east.controller + 1) % 3, 4000)
-            for (const { size } = east.store.everStored; east.store.everStored.size === size; ) await time.sleep(1)
+            for (const { size } = east.store.everStored; east.store.everStored.size === size;) await time.sleep(1)
             while (when === 'after' && east.image.archive.point.name === outcome.catalog.name) await time.sleep(1)
           }
           return finishSwitch(outcome)

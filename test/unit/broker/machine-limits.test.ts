@@ -50,7 +50,8 @@ describe('a heap flag of the process', () => {
     const report = "require('node:worker_threads').parentPort.postMessage(" + limit + ')'
     const options = { eval: true, resourceLimits: { maxOldGenerationSizeMb: 512 } }
     import('${guarded.href}').then(async ({ GuardedWorker }) => {
-      for (const Kind of [Worker, GuardedWorker, Worker]) console.log((await once(new Kind(report, options), 'message'))[0])
+      for (const Kind of [Worker, GuardedWorker, Worker])
+        console.log((await once(new Kind(report, options), 'message'))[0])
     })`
   const percentage = '--max-old-space-size-percentage'
   const share = ((100 * 128 * 2 ** 20) / Math.min(process.constrainedMemory() || totalmem(), totalmem())).toFixed(3)
@@ -62,7 +63,7 @@ describe('a heap flag of the process', () => {
   ]
 
   for (const { NODE_OPTIONS = '', flags = [] } of cases) {
-    it(`leaves a broker's thread its heap, and applies to the program's own: ${NODE_OPTIONS || flags.join(' ')}`, () => {
+    it(`leaves a broker's thread its heap, and limits the program's: ${NODE_OPTIONS || flags.join(' ')}`, () => {
       const env = { ...process.env, NODE_OPTIONS }
       const output = execFileSync(process.execPath, [...flags, '-e', program], { env, encoding: 'utf8' })
       const [before, ours, after] = output.split('\n').map(Number)

@@ -13,7 +13,7 @@ const MiB = 1024 * 1024
 function bytesOf(random: Random, length: number): Uint8Array {
   const bytes = new Uint8Array(length)
   // Runs and noise, so that blocks of every kind come up.
-  for (let at = 0; at < length; ) {
+  for (let at = 0; at < length;) {
     const runEnd = Math.min(length, at + random.between(1, 2000))
     const isNoise = random.chance(0.5)
     const byte = random.between(0, 255)

@@ -38,7 +38,7 @@ class Partition {
   take(bytes: Uint8Array): number | StreamBusError {
     const batch = new RecordBatchView(bytes)
     const numbers: number[] = []
-    for (const record = new RecordReader().over(batch); record.next(); ) numbers.push(record.timestamp)
+    for (const record = new RecordReader().over(batch); record.next();) numbers.push(record.timestamp)
     const bad = numbers.flatMap((n, index) => (this.bad.has(n) ? { index, message: 'bad' } : []))
     const { producerId, baseSequence, partitionLeaderEpoch: mark } = batch
     const verdict = this.state.check(producerId, 0, baseSequence, numbers.length, this.isOld ? -1 : mark)

@@ -32,7 +32,7 @@ function play(random: Random, { loss, change, isOld }: Weather): number {
   const answerTo = (bytes: Uint8Array): number | StreamBusError => {
     const batch = new RecordBatchView(bytes)
     const numbers: number[] = []
-    for (const record = new RecordReader().over(batch); record.next(); ) numbers.push(record.timestamp)
+    for (const record = new RecordReader().over(batch); record.next();) numbers.push(record.timestamp)
     for (const n of numbers) if (random.chance(change)) wasBad[n] = (isBad[n] = !isBad[n]) || wasBad[n]!
     const bad = numbers.flatMap((n, index) => (isBad[n] ? { index, message: `${n}` } : [])).slice(0, 2)
     if (bad.length > 0) return new BatchRefusalError('INVALID_RECORD', bad[0]!.message, isOld ? [] : bad)

@@ -145,7 +145,7 @@ class Subscriber {
     const { memory, end, nextOffset } = message
     expect(end - headroomBytes).to.be.lessThan(maxBytes)
     const bytes = new Uint8Array(memory, 0, end)
-    for (const batch = new RecordBatchView(bytes, headroomBytes); batch.position < end; ) {
+    for (const batch = new RecordBatchView(bytes, headroomBytes); batch.position < end;) {
       expect(batch.validate(end - batch.position)).to.equal('ok')
       const reader = new RecordReader().over(batch)
       while (reader.next()) if (reader.offset >= this.nextOffset) this.offsets.push(reader.offset)

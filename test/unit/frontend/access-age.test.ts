@@ -19,7 +19,7 @@ function brokerWith(maxAccessAgeMs: number, hasLogins = true) {
   const monitor = new AccessAgeMonitor({ config, log, leaders, hasLogins, isCaughtUp: () => true, describeQuorum }, 0)
   let nowMs = 0
   const isStaleAfter = async (seconds: number, stepMs = 1000): Promise<boolean> => {
-    for (const untilMs = nowMs + seconds * 1000; nowMs < untilMs; ) {
+    for (const untilMs = nowMs + seconds * 1000; nowMs < untilMs;) {
       monitor.review((nowMs += stepMs))
       await new Promise((resolve) => setImmediate(resolve))
     }

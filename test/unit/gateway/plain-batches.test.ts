@@ -32,7 +32,7 @@ function packed(codec: number, count = 3, valueBytes = 100): Uint8Array {
 /** Codec and values of each batch; checks that they are whole. */
 function contentOf(bytes: Uint8Array): string[] {
   const found: string[] = []
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const batch = new RecordBatchView(bytes, at)
     expect(batch.validate()).to.equal('ok')
     const name = codecNames[batch.codec]!

@@ -49,7 +49,7 @@ describe("a produce socket's reader", () => {
         const bytes = Buffer.concat(messages)
         const reader = new ProduceReader(partitionIds, maxBatchBytes)
         const taken: string[] = []
-        for (let at = 0; at < bytes.length; ) {
+        for (let at = 0; at < bytes.length;) {
           const chunk = Uint8Array.from(bytes.subarray(at, (at += random.between(1, 300))))
           reader.push(chunk)
           for (let one = reader.peek(); typeof one !== 'string'; one = reader.peek()) {
@@ -78,7 +78,7 @@ describe("a produce socket's reader", () => {
       const shared = new Uint8Array(65_536)
       const areSame: boolean[] = []
       let inPlaceCount = 0
-      for (let at = 0; at < bytes.length; ) {
+      for (let at = 0; at < bytes.length;) {
         const into = reader.room() ?? shared
         if (into !== shared) inPlaceCount++
         // An answer to an earlier batch makes the socket look again, between two reads.

@@ -52,7 +52,7 @@ describe('the reader of WebSocket frames', () => {
     })
     reader.maxPayloadBytes = maxPayloadBytes
     const stream = Buffer.concat(sent)
-    for (let at = 0; at < stream.length; ) {
+    for (let at = 0; at < stream.length;) {
       const chunk = stream.subarray(at, (at += random.between(1, random.pick([3, 3, 3, 300, 30_000]))))
       reader.push(chunk)
       chunk.fill(0)

@@ -14,7 +14,7 @@ describe('Kafka frames', () => {
     const stream = Buffer.concat(sent)
     const frames = new FrameDecoder()
     const taken: Buffer[] = []
-    for (let at = 0; at < stream.length; ) {
+    for (let at = 0; at < stream.length;) {
       const chunk = Buffer.from(stream.subarray(at, (at += random.between(1, random.pick([3, 2000, 20_000])))))
       frames.push(chunk)
       if (at >= stream.length || random.chance(0.3)) while (frames.hasFrame) taken.push(framed(frames.takeFrame()))

@@ -69,7 +69,7 @@ describe('the index of due times', () => {
         )
         wanted.sort(order)
         const found: DueEntry[] = []
-        for (let next: DuePosition = from, isDone = false; !isDone; ) {
+        for (let next: DuePosition = from, isDone = false; !isDone;) {
           const page = await due({ ...query, from: next })
           expect(page.entries.length).to.be.at.most(query.limit)
           expect(order(page.next, end)).to.be.at.most(0)

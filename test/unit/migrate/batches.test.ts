@@ -46,7 +46,7 @@ describe('batches of a migration', () => {
   it('keep every committed record at its offset, and cover all offsets, for StreamBus', () => {
     forEachLog((log, random) => {
       const seen: SeenRecord[] = []
-      for (let endOffset = 0; endOffset < log.endOffset; ) {
+      for (let endOffset = 0; endOffset < log.endOffset;) {
         const offset = Math.max(endOffset, log.startOffset)
         for (const { bytes, targetOffset, targetEnd } of exactBatches(
           committedIn(log.fetch(offset, random), offset, 'Kafka'),

@@ -42,7 +42,7 @@ describe('the segment reader', () => {
 
   it('looks into the index once for a reader that goes on where it ended', () => {
     const parts: Uint8Array[] = []
-    for (let offset = 0; offset < recordCount; ) {
+    for (let offset = 0; offset < recordCount;) {
       const bytes = read(offset, 1000)
       parts.push(bytes)
       forEachBatch(bytes, 0, bytes.length, (batch) => (offset = batch.lastOffset + 1))

@@ -56,7 +56,7 @@ export class Three extends SetCluster {
   }
 
   wait(durationMs: number): void {
-    for (const endMs = this.nowMs + durationMs; this.nowMs < endMs; ) this.step()
+    for (const endMs = this.nowMs + durationMs; this.nowMs < endMs;) this.step()
   }
 
   ask<Result>(request: (done: (result: Result) => void) => void): Result {

@@ -26,7 +26,7 @@ function decodedOffsets(batches: Uint8Array[], fromOffset: number) {
   const { decoded } = run('decode', batches, fromOffset).result
   const offsets = []
   for (const batch = new RecordBatchView(decoded); batch.position < decoded.length; batch.position += batch.sizeBytes) {
-    for (const record = new RecordReader().over(batch); record.next(); ) offsets.push(record.offset)
+    for (const record = new RecordReader().over(batch); record.next();) offsets.push(record.offset)
   }
   return offsets
 }

@@ -51,7 +51,7 @@ function withEachDamage(disk: Disk, folder: string, check: (offset: number, what
 
 /** Each record's value is its offset. */
 function expectTrueOffsets(batch: RecordBatchView): void {
-  for (const records = new RecordReader().over(batch); records.next(); )
+  for (const records = new RecordReader().over(batch); records.next();)
     expect(records.value![0]).to.equal(records.offset)
 }
 

@@ -228,7 +228,7 @@ describe('times in a segmented log', () => {
     withSeed(seedOfRun(), replay, (random) => {
       const log = newLog(memoryDisk())
       const records: { offset: number; timestamp: number }[] = []
-      for (let baseOffset = 0; baseOffset < 200; ) {
+      for (let baseOffset = 0; baseOffset < 200;) {
         const count = random.between(1, 4)
         const timestamp = random.chance(0.1) ? random.below(20_000) : 5000 + baseOffset * 10 + random.below(100)
         log.append([makeBatch({ baseOffset, count, timestamp })])

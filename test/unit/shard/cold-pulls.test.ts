@@ -75,7 +75,7 @@ describe('pulls of records that are in segments', () => {
         offset = new RecordBatchView(bytes).lastOffset + 1
         records.push(...recordsIn(bytes.slice()))
       }
-      for (let isComplete = false; !isComplete; ) {
+      for (let isComplete = false; !isComplete;) {
         const { body, reference, completeIndex, isCold } = pull(offset)
         expect(isBodyOf(reference, body)).to.equal(true)
         readChanges(body, { append, logStart: () => undefined })

@@ -65,7 +65,7 @@ describe('the disk reserve', () => {
       const shares = Array.from({ length: count }, () => random.between(0, 10))
       const turnMs = random.pick([0.1, 1, 20, 300])
       // Refused for a second, by those who write: it is no passing refusal.
-      for (let refusedMs = 0; refusedMs < 1000; ) {
+      for (let refusedMs = 0; refusedMs < 1000;) {
         shards.nowMs += turnMs
         let [wrote, refused] = [false, false]
         // One falls silent, another begins.

@@ -38,7 +38,7 @@ describe('a topic with many partitions', () => {
     const { placement, shard } = broker.shards[0]!
 
     function follow(image: MetadataImage): void {
-      for (let isDone = false; !isDone; ) {
+      for (let isDone = false; !isDone;) {
         const before = shard.partitions.size
         isDone = placement.apply(image, shard)
         expect(Math.abs(shard.partitions.size - before)).to.be.at.most(32)

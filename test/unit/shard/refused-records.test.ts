@@ -87,7 +87,7 @@ class Shard {
     const { bytes, code, highWatermark } = answer!
     expect(code).to.equal(0)
     const offsets: number[] = []
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       const batch = new RecordBatchView(bytes, at)
       offsets.push(batch.baseOffset)
       at += batch.sizeBytes

@@ -116,7 +116,7 @@ export class FolderStore implements ObjectStore {
     })
     if (folder === undefined) return
     try {
-      for (let isAtEnd = false; !isAtEnd; ) {
+      for (let isAtEnd = false; !isAtEnd;) {
         const names = await this.run(what, () => readNames(folder))
         isAtEnd = names.length < entriesPerRead
         for (const name of names) {
@@ -253,7 +253,7 @@ async function writeAndClose(file: FileHandle, parts: readonly Uint8Array[], spa
     const isShared = sparedDevice !== undefined && (await file.stat()).dev === sparedDevice
     const sparesUntilMs = isShared ? performance.now() + maxSparingMs : 0
     // A nearly full disk takes a part of the bytes, and reports its error only at the next write.
-    for (let rest = parts.filter((part) => part.length > 0); rest.length > 0; ) {
+    for (let rest = parts.filter((part) => part.length > 0); rest.length > 0;) {
       const isSparing = performance.now() < sparesUntilMs
       rest = after(rest, (await file.writev(isSparing ? [rest[0]!.subarray(0, sparingBytes)] : rest)).bytesWritten)
       if (isSparing) await file.datasync()
@@ -278,7 +278,7 @@ async function readRange(file: FileHandle, range: ByteRange | undefined): Promis
   const wantedBytes = Math.max(0, Math.min(sizeBytes, (await file.stat()).size - position))
   if (wantedBytes > maxObjectBytes) throw new Error(`it has ${wantedBytes} bytes, more than any object of an archive`)
   const bytes = Buffer.allocUnsafeSlow(wantedBytes)
-  for (let filled = 0; filled < wantedBytes; ) {
+  for (let filled = 0; filled < wantedBytes;) {
     const { bytesRead } = await file.read(bytes, filled, wantedBytes - filled, position + filled)
     if (bytesRead === 0) throw new Error('the file got shorter while it was read')
     filled += bytesRead

@@ -93,7 +93,7 @@ function writeBody(outgoing: ClientRequest, parts: readonly Uint8Array[], progre
   const step = (error?: Error | null): void => {
     if (error || outgoing.destroyed) return
     progress()
-    for (let leftBytes = stepBytes; index < parts.length; ) {
+    for (let leftBytes = stepBytes; index < parts.length;) {
       const piece = parts[index]!.subarray(position, position + leftBytes)
       position += piece.length
       leftBytes -= piece.length

@@ -26,7 +26,7 @@ export async function endOfEpoch(call: ListenerCall, partitionId: number, leader
   const present = call.broker.image().partitionById(partitionId)?.partition.leaderEpoch ?? 0
   if (leaderEpoch < 0 || present < afterLoss) return end
   let { offset: low } = await questions.offsetAt(partitionId, Timestamp.earliest)
-  for (let high = end; low < high; ) {
+  for (let high = end; low < high;) {
     const middle = Math.floor((low + high) / 2)
     const batch = await batchFrom(call, partitionId, middle)
     if (batch !== undefined && batch.epoch < afterLoss) low = Math.max(middle, batch.lastOffset) + 1

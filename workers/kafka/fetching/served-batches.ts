@@ -14,7 +14,7 @@ import type { AbortedRange } from '#core/storage/transactions/aborted.js'
 export function dropEmptyBatches(block: Block): void {
   const { bytes, view, start, end } = block
   let into = start
-  for (let at = start; at < end; ) {
+  for (let at = start; at < end;) {
     const next = at + batchSizeBytes(view, at)
     if (next === end || batchRecordCount(view, at) > 0) {
       if (into < at) bytes.copyWithin(into, at, next)

@@ -85,7 +85,7 @@ export class ProtobufReader implements ValueReader {
     const own = wireTypeOf(field)
     if (field.fieldKind === 'map') {
       requireWireType(wireType, WireType.LengthDelimited)
-      for (const entry = new BinaryReader(reader.bytes()); entry.pos < entry.len; ) {
+      for (const entry = new BinaryReader(reader.bytes()); entry.pos < entry.len;) {
         const [number, inner] = entry.tag()
         if (number === 1) requireWireType(inner, scalarWireTypes.get(field.mapKey)!)
         if (number === 2) this.walkValue(field, inner, entry, depth)
@@ -97,7 +97,7 @@ export class ProtobufReader implements ValueReader {
       wireType === WireType.LengthDelimited &&
       own !== wireType
     ) {
-      for (const packed = new BinaryReader(reader.bytes()); packed.pos < packed.len; )
+      for (const packed = new BinaryReader(reader.bytes()); packed.pos < packed.len;)
         this.walkValue(field, own, packed, depth)
     } else this.walkValue(field, wireType, reader, depth)
   }

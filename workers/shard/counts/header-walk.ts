@@ -58,7 +58,7 @@ export function walk(partition: Partition, fromOffset: number, endOffset: number
     offset = header.lastOffset + 1
     return !isStopped && offset < endOffset && budget.bytes > 0
   }
-  for (let before = -1; !isStopped && offset < endOffset && offset > before && budget.bytes > 0; ) {
+  for (let before = -1; !isStopped && offset < endOffset && offset > before && budget.bytes > 0;) {
     before = offset
     if (isInMemory(partition, offset)) walkMemory(partition, offset, next)
     else unlessDamaged(() => walkSegment(partition, before, budget, next), undefined)
@@ -73,7 +73,7 @@ export function walkData(
   budget: Budget,
   take: (header: RecordBatchView, isData: boolean, whole: () => RecordBatchView) => boolean,
 ): boolean {
-  for (let offset = fromOffset; offset < endOffset; ) {
+  for (let offset = fromOffset; offset < endOffset;) {
     if (budget.bytes <= 0) return false
     const window = abortedIn(partition, offset, endOffset, budget)
     if (window === undefined) return false

@@ -109,7 +109,7 @@ class MissingChanges {
     const { logStartOffset, highWatermark } = partition
     this.endOffset = theirs.highWatermark
     const replay = new LogReplay(partition, Math.max(this.endOffset, logStartOffset), highWatermark)
-    for (let hasMore = true; hasMore && !this.isFull; ) {
+    for (let hasMore = true; hasMore && !this.isFull;) {
       hasMore = replay.step(this.maxBytes - this.body.sizeBytes, (batch) => {
         const { baseOffset, bytes, position, sizeBytes } = batch
         // Skip a batch that only fills a gap, because the other copy may end in the middle of it.

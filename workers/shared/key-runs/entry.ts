@@ -45,7 +45,7 @@ export const isTombstone = (mark: number): boolean => mark % 2 === 1
 /** Returns how many of `count` sorted items are below the wanted one, by binary search. */
 export function countBelow(count: number, isBelow: (index: number) => boolean): number {
   let low = 0
-  for (let high = count; low < high; ) {
+  for (let high = count; low < high;) {
     const middle = (low + high) >>> 1
     if (isBelow(middle)) low = middle + 1
     else high = middle

@@ -54,7 +54,7 @@ export class FrameReader {
 
   /** Like `filled`, for bytes that were read into another buffer. */
   push(chunk: Buffer): boolean {
-    for (let at = 0; at < chunk.length; ) {
+    for (let at = 0; at < chunk.length;) {
       const count = chunk.copy(this.buffer, this.end, at)
       if (!this.filled(count)) return false
       at += count

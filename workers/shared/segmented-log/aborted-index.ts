@@ -71,7 +71,7 @@ export class AbortedIndex {
   *from(offset: number, count: number): Generator<AbortedTransaction> {
     const first = Math.min(this.first, Math.max(0, count - 1))
     const at = (index: number): AbortedTransaction => this.read(first + index, 1)[0]!
-    for (let number = first + countAbortedBelow({ length: count - first, at }, offset); number < count; ) {
+    for (let number = first + countAbortedBelow({ length: count - first, at }, offset); number < count;) {
       const entries = this.read(number, Math.min(entriesPerRead, count - number))
       yield* entries
       number += entries.length

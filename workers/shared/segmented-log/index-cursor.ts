@@ -44,7 +44,7 @@ export class IndexCursor {
     const file = disk.open(this.path, 'read')
     try {
       let low = 0
-      for (let high = Math.floor(disk.size(file) / offsetEntryBytes); (high - low) * offsetEntryBytes >= pageBytes; ) {
+      for (let high = Math.floor(disk.size(file) / offsetEntryBytes); (high - low) * offsetEntryBytes >= pageBytes;) {
         const middle = (low + high) >> 1
         disk.read(file, bytes.subarray(0, offsetEntryBytes), middle * offsetEntryBytes)
         if (positionAt(page, 0) < position) low = middle

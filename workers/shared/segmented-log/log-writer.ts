@@ -33,7 +33,7 @@ export class LogWriter {
     const run = new Run(this.segments.active)
     for (const view of views) {
       let start = 0
-      for (let at = 0; at < view.length; ) {
+      for (let at = 0; at < view.length;) {
         const batch = this.nextBatch(view, at, run)
         if (this.mustRoll(batch, run, nowMs)) {
           run.add(view, start, at)
@@ -96,7 +96,7 @@ export class LogWriter {
     this.producers.bytesSinceSnapshot += run.sizeBytes
     let isNewEpoch = false
     for (const view of run.views) {
-      for (let at = 0; at < view.length; ) {
+      for (let at = 0; at < view.length;) {
         const batch = this.moveTo(this.runCursor, view, at)
         const size = batchSizeBytes(batch.view, batch.position)
         active.note(batch, this.config.indexIntervalBytes)

@@ -57,7 +57,7 @@ export function isMissing(error: unknown): boolean {
 /** Repeats a request for a queue that was just opened, perhaps at another broker. */
 export async function onceKnown<Answer>(call: Call, ask: () => Promise<Answer>): Promise<Answer> {
   const { loop, cluster } = call.services.context
-  for (const untilMs = loop.nowMs() + newQueueMs; ; ) {
+  for (const untilMs = loop.nowMs() + newQueueMs; ;) {
     try {
       return await ask()
     } catch (error) {

@@ -54,10 +54,10 @@ async function* filtered(call: Call, range: Range): AsyncGenerator<Step> {
 }
 
 async function* fetched(call: Call, range: Range): AsyncGenerator<Step> {
-  for (let offset = range.fromOffset; ; ) {
+  for (let offset = range.fromOffset; ;) {
     const texts = await fetchTexts(call, range, offset)
     try {
-      for (let isOver = false; !isOver; ) {
+      for (let isOver = false; !isOver;) {
         const records = await texts.next(Math.min(range.limit, range.belowOffset - offset))
         offset = texts.nextOffset
         isOver = records.length === 0

@@ -130,7 +130,7 @@ async function* linesOf(call: Call, writer: RecordWriter, keptBytes = () => 0): 
   const maxBytes = writer.maxJsonBytes
   let begun = new ByteWriter(256)
   const text = new TextReader({ what: 'the body' })
-  for (let isLast = false; !isLast; ) {
+  for (let isLast = false; !isLast;) {
     const sent = await call.nextChunk(chunkBytes, text.heldBytes + begun.position + keptBytes())
     isLast = sent === undefined
     if (sent !== undefined) writer.noteContent(sent)

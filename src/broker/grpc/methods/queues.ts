@@ -135,7 +135,7 @@ function* piecesOf(name: QueueName, taken: readonly TakenJobs[]): Generator<JobM
     const positions: number[] = []
     forEachBatch(batches, 0, batches.length, ({ position }) => void positions.push(position))
     for (const position of positions) {
-      for (reader.over(new RecordBatchView().over(batches, position)); reader.next(); ) {
+      for (reader.over(new RecordBatchView().over(batches, position)); reader.next();) {
         const record = {
           key: reader.key ?? undefined,
           value: reader.value ?? undefined,

@@ -80,7 +80,7 @@ export class BatchWriter {
     bytes[at] = bytes[at + 1] = 0
     at = putVarint(bytes, at + 2, index << 1)
     bytes[at++] = keyBytes < 0 ? 1 : keyBytes << 1
-    for (let end = rows[row + Pair.keyEnd]!, next = end - keyBytes; next < end; ) bytes[at++] = source[next++]!
+    for (let end = rows[row + Pair.keyEnd]!, next = end - keyBytes; next < end;) bytes[at++] = source[next++]!
     const valueEnd = rows[row + Pair.valueEnd]!
     at = copyRange(from, valueEnd - valueBytes, valueEnd, into, putVarint(bytes, at, valueBytes << 1))
     bytes[at] = 0

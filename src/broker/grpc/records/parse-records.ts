@@ -60,7 +60,7 @@ function mergeAppend(append: Append, reader: ProtobufReader, end: number): void 
     else if (tag === varintTag(2)) append.partitionCount = readNumber(reader, end, 'partition_count', maxUint32)
     else if (tag === varintTag(4)) addSkip(append, reader, end)
     else if (tag === bytesTag(4))
-      for (const last = reader.fieldEnd(end); reader.at < last; ) addSkip(append, reader, last)
+      for (const last = reader.fieldEnd(end); reader.at < last;) addSkip(append, reader, last)
     else reader.skipUnknown(tag, end, 4)
   }
 }

@@ -74,7 +74,7 @@ export class DeliveryWriter {
     if (keyBytes > 0) {
       bytes[at++] = bytesTag(1)
       bytes[at++] = keyBytes - 2
-      for (let next = keyStart, source = from.bytes; next < keyEnd; ) bytes[at++] = source[next++]!
+      for (let next = keyStart, source = from.bytes; next < keyEnd;) bytes[at++] = source[next++]!
     }
     bytes[at] = bytesTag(2)
     at = copyRange(from, valueStart, valueEnd, memory, putVarint(bytes, at + 1, valueEnd - valueStart))

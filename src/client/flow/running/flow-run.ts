@@ -229,7 +229,7 @@ class FlowRun implements ReaderHost, UpkeepHost {
   private async fill(open: OpenTransaction): Promise<void> {
     const { handle: tx } = open
     const untilMs = Date.now() + gatherMs
-    for (let hasMore = true; hasMore && Date.now() < untilMs; ) {
+    for (let hasMore = true; hasMore && Date.now() < untilMs;) {
       hasMore = this.turns(untilMs)
       for (const owned of this.inHand) owned.writeOutput(tx)
       await tx.ready()

@@ -39,7 +39,7 @@ export class Upkeep {
   /** Rejects when the run ends. */
   async keepUp(): Promise<never> {
     const { graph, signal } = this.context
-    for (let trimAtMs = Date.now() + trimIntervalMs; ; ) {
+    for (let trimAtMs = Date.now() + trimIntervalMs; ;) {
       await delay(Math.min(quietCheckMs, Math.max(50, graph.idleMs / 4)), signal)
       await this.followClock(graph.idleMs)
       if (Date.now() < trimAtMs) continue
@@ -70,7 +70,7 @@ export class Upkeep {
   }
 
   private async settle(): Promise<void> {
-    for (await this.host.betweenTransactions(() => {}); !this.host.isIdle(); ) {
+    for (await this.host.betweenTransactions(() => {}); !this.host.isIdle();) {
       await delay(endCheckMs, this.context.signal)
       await this.host.betweenTransactions(() => {})
     }

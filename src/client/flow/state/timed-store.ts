@@ -116,7 +116,7 @@ export class RangeStore extends TimedStore {
 /** A binary search for the first cell that fails the test. */
 function countWhile(cells: readonly TimedCell[], holds: (cell: TimedCell) => boolean): number {
   let low = 0
-  for (let high = cells.length; low < high; ) {
+  for (let high = cells.length; low < high;) {
     const middle = (low + high) >> 1
     if (holds(cells[middle]!)) low = middle + 1
     else high = middle

@@ -7,15 +7,7 @@ import { bytesText, countText, latencyText, threeFigures } from '#core/base/text
 import type { GcResult, LatencyResult, RunResult } from '../run-result.js'
 
 export type FigureUnit =
-  | 'ms'
-  | 'records/s'
-  | 'MiB/s'
-  | 'records'
-  | 'MiB'
-  | 's per million'
-  | 'percent'
-  | 'per minute'
-  | 'bytes'
+  'ms' | 'records/s' | 'MiB/s' | 'records' | 'MiB' | 's per million' | 'percent' | 'per minute' | 'bytes'
 
 export interface Figure {
   /** The name in profiles. A dot means nesting, as in `produce.p99`. */

@@ -106,7 +106,7 @@ export class Comparison {
     for (const { partition, highWatermark, logStartOffset } of partitions) {
       const [doneBefore, state] = [this.progress.done, { isCounted: true }]
       // A reader stops before an open transaction, and the outcome of a committed one takes a moment to arrive.
-      for (let position = -1; position < highWatermark && logStartOffset < highWatermark; ) {
+      for (let position = -1; position < highWatermark && logStartOffset < highWatermark;) {
         if (position >= 0) await delay(20, undefined, { signal })
         const from = position > 0 ? position : sinceMs === undefined ? 'earliest' : { timestampMs: sinceMs }
         const consumer = store.client.consumer({ topic, partitions: [partition], from, untilEnd: true, signal })

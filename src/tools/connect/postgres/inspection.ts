@@ -75,7 +75,7 @@ export async function inspect(database: Database, task: Task, followed: readonly
   const isBreaking = (): boolean => tables.some(({ flaws }) => flaws.some(({ effect }) => effect === 'breaks'))
   const isAltered = isBreaking() && (await after(() => publishGenerated(database, task, shapes())))
   // A new table can get another child at any moment.
-  for (const [tried, altered] = [new Set<number>(), new Set<number>()]; ; ) {
+  for (const [tried, altered] = [new Set<number>(), new Set<number>()]; ;) {
     const added = tables.filter(({ isNew }) => isNew)
     // Nothing is altered unless all new tables can be followed afterwards.
     const isMended = ({ id }: Inspected['facts'], due: readonly Storage[]): boolean =>

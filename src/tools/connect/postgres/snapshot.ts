@@ -84,7 +84,7 @@ async function copyTable(
     progressMs,
   )
   try {
-    for (let hasMore: boolean | undefined; hasMore !== false; ) {
+    for (let hasMore: boolean | undefined; hasMore !== false;) {
       hasMore = await rows.more()
       await ledger.commit(async (tx) => {
         // A survey has found that the table was replaced, or has left the publication.

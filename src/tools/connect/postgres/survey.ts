@@ -43,7 +43,7 @@ const maxRaces = 3
 const clockMarginMs = 60_000
 
 export async function keepSurveying(database: Database, task: Task, ledger: Ledger): Promise<never> {
-  for (let [pauseMs, failureCount] = [minPauseMs, 0]; ; ) {
+  for (let [pauseMs, failureCount] = [minPauseMs, 0]; ;) {
     await ledger.until(() => ledger.position.tables.some(({ sightings }) => sightings), pauseMs)
     const startedMs = performance.now()
     try {

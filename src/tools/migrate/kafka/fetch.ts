@@ -147,7 +147,7 @@ export function committedIn(answer: kafka.FetchResponsePartitionData, offset: nu
 /** Yields only complete batches, because Kafka truncates the last one when its response is full. */
 function* wholeBatches(bytes: Uint8Array, offset: number, clusterName: string): Generator<RecordBatchView> {
   let nextOffset = offset
-  for (let at = 0; bytes.length - at > BatchLayout.magicAt; ) {
+  for (let at = 0; bytes.length - at > BatchLayout.magicAt;) {
     const batch = new RecordBatchView(bytes, at)
     if (batch.magic < batchMagic) {
       const remedy = 'Wait until retention has removed them, or leave the topic out with --exclude.'
