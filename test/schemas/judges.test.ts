@@ -81,7 +81,7 @@ describe('schemas, as others judge them (long)', () => {
     for (const [path, descriptor] of files) expect(textOf(base64Of(builtInFile(path)))).to.equal(textOf(descriptor))
   })
 
-  it('never calls a JSON schema compatible if it refuses a value of the other', () => {
+  it('never calls a JSON schema compatible if it refuses a value of the other', async () => {
     const scalars = [null, true, 0, 1, 1.5, 2, 4, '', 'a', 'ab']
     const values = [
       ...scalars,
@@ -135,7 +135,7 @@ describe('schemas, as others judge them (long)', () => {
       const [reads, writes] = [reader, writer].map((text) => new Validator(JSON.parse(text), '7'))
       expect(values.filter((value) => writes.validate(value).valid && !reads.validate(value).valid)).to.deep.equal([])
     })
-    fc.assert(property, { numRuns: 40_000, seed: 1 })
+    await fc.assert(property, { numRuns: 40_000, seed: 1 })
     expect(compatibleCount).to.be.above(5000)
   })
 })

@@ -69,11 +69,11 @@ describe('parseBrokerArguments', () => {
     }
   })
 
-  it('reads what it takes as the whole command line does', () => {
+  it('reads what it takes as the whole command line does', async () => {
     const word = fc.constantFrom('--port', '--data-folder', '--config', '-c', '--config=a', '--port=9401', 'a', '9401')
     const other = fc.constantFrom('--', '-', '', '--config=-a', '-ca', '--server', '--help', 'a=b', 'config', 'get')
     const rest = fc.array(fc.oneof(word, word, other, fc.string({ maxLength: 4 })), { maxLength: 4 })
-    fc.assert(
+    await fc.assert(
       fc.property(rest, (args) => {
         const argv = ['broker', ...args]
         const plain = parseBrokerArguments(argv)

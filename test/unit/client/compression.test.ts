@@ -29,13 +29,13 @@ describe('compression', () => {
   for (const name of names) {
     const { pack, unpack } = nodePacker(name)!
 
-    it(`${name} gives back what it took, whatever its size`, () => {
+    it(`${name} gives back what it took, whatever its size`, async () => {
       const bytes = fc.oneof(fc.uint8Array({ maxLength: 300 }), fc.nat(300_000).map(someBytes))
       const property = fc.property(bytes, (given) => {
         const unpacked = unpack(pack(given), 10 * MiB)
         expect(Buffer.compare(unpacked!, given)).to.equal(0)
       })
-      fc.assert(property, { numRuns: 30, seed: seedOfRun() })
+      await fc.assert(property, { numRuns: 30, seed: seedOfRun() })
     })
 
     it(`${name} unpacks no more than is allowed`, () => {
@@ -46,7 +46,7 @@ describe('compression', () => {
       expect(unpack(bomb, 21 * MiB)).to.have.length(20 * MiB)
     })
 
-    it(`${name} refuses or reads damaged bytes, and goes no further`, () => {
+    it(`${name} refuses or reads damaged bytes, and goes no further`, async () => {
       const packed = pack(someBytes(2000))
       const damage = fc.array(fc.tuple(fc.nat(packed.length - 1), fc.nat(255)), { minLength: 1, maxLength: 4 })
       const property = fc.property(damage, fc.nat(packed.length), (changes, length) => {
@@ -59,7 +59,7 @@ describe('compression', () => {
           expect((error as Error).name).to.not.equal('AssertionError')
         }
       })
-      fc.assert(property, { numRuns: 200, seed: seedOfRun() })
+      await fc.assert(property, { numRuns: 200, seed: seedOfRun() })
     })
   }
 

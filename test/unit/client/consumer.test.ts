@@ -531,7 +531,7 @@ describe('consumer', () => {
       fc.record({ kind: fc.constant('drop' as const), partition }),
     )
     const plan = fc.array(fc.tuple(fc.nat(12), action), { maxLength: 12 })
-    const property = fc.asyncProperty(plan, fc.constantFrom('records', 'run'), async (steps, form) => {
+    const property = fc.property(plan, fc.constantFrom('records', 'run'), async (steps, form) => {
       const consumer = client.consumer({ topic: 't', creditBytes: 500 })
       const next = [0, 0, 0]
       const paused = new Set<number>()

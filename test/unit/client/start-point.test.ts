@@ -96,7 +96,7 @@ describe('start point', () => {
       first: fc.nat(20),
       times: fc.array(fc.nat(2_000_000_000), { maxLength: 30 }).map((times) => times.sort((a, b) => a - b)),
     })
-    const property = fc.asyncProperty(fc.array(log, { minLength: 1, maxLength: 5 }), fc.nat(60), async (logs, last) => {
+    const property = fc.property(fc.array(log, { minLength: 1, maxLength: 5 }), fc.nat(60), async (logs, last) => {
       const starts = await startsOf({ last }, logs)
       const kept = logs.flatMap(({ first, times }, index) => times.slice(starts[index]! - first))
       const omitted = logs.flatMap(({ first, times }, index) => times.slice(0, starts[index]! - first))

@@ -55,13 +55,13 @@ describe('codecs', () => {
     ['nullable', nullable(int32) as Codec<never>, fc.option(fc.integer())],
   ]
   for (const [name, codec, values] of roundTrips) {
-    it(`${name} gives back what it took`, () => {
+    it(`${name} gives back what it took`, async () => {
       const property = fc.property(values, (value) => {
         const made = codec.encode(value as never)
         const decoded: unknown = codec.decode(typeof made === 'string' ? Buffer.from(made) : made)
         expect(decoded).to.deep.equal(value)
       })
-      fc.assert(property, { numRuns: 100, seed: seedOfRun(), examples: name === 'json' ? [[-0]] : [] })
+      await fc.assert(property, { numRuns: 100, seed: seedOfRun(), examples: name === 'json' ? [[-0]] : [] })
     })
   }
 

@@ -80,7 +80,7 @@ describe('the record batch builder', () => {
     expect(() => builder.finish({ codec: 4 })).to.throw('codec 4 was asked for without a compressor')
   })
 
-  it('makes batches that read back as they were put in, whatever is in them', () => {
+  it('makes batches that read back as they were put in, whatever is in them', async () => {
     const field = fc.option(fc.uint8Array({ maxLength: 200 }))
     const header = fc.record({ key: fc.string({ maxLength: 8 }), value: field })
     const record = fc.record({
@@ -89,7 +89,7 @@ describe('the record batch builder', () => {
       time: fc.integer({ min: 0, max: 2 ** 45 }),
       headers: fc.array(header, { maxLength: 3 }),
     })
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(record, { minLength: 1, maxLength: 40 }), fc.maxSafeNat(), (records, baseOffset) => {
         const builder = new RecordBatchBuilder(64)
         for (const { key, value, time, headers } of records) {

@@ -59,7 +59,7 @@ describe('the check of records', () => {
     expect([problemOf(bytes), readTimes(bytes)?.length]).to.deep.equal(['ok', 2])
   })
 
-  it('passes what the builder makes, and finds the least and the largest timestamp', () => {
+  it('passes what the builder makes, and finds the least and the largest timestamp', async () => {
     const text = fc.oneof(fc.constant(null), fc.uint8Array({ maxLength: 300 }), fc.constant(new Uint8Array(20_000)))
     const header = fc.record({ key: fc.string().map((name) => Buffer.from(name)), value: text })
     const time = fc.oneof(fc.nat(100), fc.integer(), fc.integer({ min: -(2 ** 51), max: 2 ** 51 }))
@@ -73,7 +73,7 @@ describe('the check of records', () => {
       expect(baseTimestamp + check.largestDelta).to.equal(maxTimestamp)
       expect(baseTimestamp + check.minDelta).to.equal(Math.min(...records.map(([, , timeMs]) => timeMs)))
     })
-    fc.assert(property, { seed: seedOfRun(), numRuns: 200 })
+    await fc.assert(property, { seed: seedOfRun(), numRuns: 200 })
   })
 
   it('passes 10,000 headers, and ends early after many', () => {
@@ -102,7 +102,7 @@ describe('the check of records', () => {
     expect(problemOf(builder.finish())).to.equal('ok')
   })
 
-  it('passes no damaged batch that a reader can not read', () => {
+  it('passes no damaged batch that a reader can not read', async () => {
     const headers = [{ name: { text: 'näme' }, value: { text: 'v' } }]
     const whole = recordsOf([{ key: { text: 'key' }, headers }, { timestampDelta: 500 }, { headers }])
     const damage = fc.array(fc.tuple(fc.nat(whole.length - 1), fc.nat(255)), { minLength: 1, maxLength: 3 })
@@ -116,7 +116,7 @@ describe('the check of records', () => {
       passedCount++
       expect(readTimes(bytes)).to.have.length(3)
     })
-    fc.assert(property, { seed: seedOfRun(), numRuns: 5000 })
+    await fc.assert(property, { seed: seedOfRun(), numRuns: 5000 })
     expect(passedCount).to.be.above(100)
   })
 })
@@ -132,7 +132,7 @@ describe('isUtf8', () => {
     }
   }
 
-  it('agrees with the decoder', () => {
+  it('agrees with the decoder', async () => {
     const edges = fc.constantFrom(
       0x7f,
       0x80,
@@ -158,6 +158,6 @@ describe('isUtf8', () => {
     const property = fc.property(bytes, (some) => {
       expect(isUtf8(some, 0, some.length)).to.equal(isDecoded(some))
     })
-    fc.assert(property, { seed: seedOfRun(), numRuns: 5000 })
+    await fc.assert(property, { seed: seedOfRun(), numRuns: 5000 })
   })
 })

@@ -39,10 +39,10 @@ describe('varints', () => {
     })
   }
 
-  it('hold every safe integer, as a 64-bit one', () => {
+  it('hold every safe integer, as a 64-bit one', async () => {
     const ends = [Number.MAX_SAFE_INTEGER, Number.MIN_SAFE_INTEGER, 2 ** 52, -(2 ** 52), 2 ** 31, -(2 ** 31) - 1]
     for (const value of ends) expect(cursor(written(writeVarint64, value)).int64()).to.equal(value)
-    fc.assert(
+    await fc.assert(
       fc.property(fc.maxSafeInteger(), (value) => {
         const bytes = written(writeVarint64, value)
         return bytes.length === sizeOfVarint64(value) && cursor(bytes).int64() === value
@@ -50,8 +50,8 @@ describe('varints', () => {
     )
   })
 
-  it('are written as the 64-bit zigzag that Kafka reads', () => {
-    fc.assert(
+  it('are written as the 64-bit zigzag that Kafka reads', async () => {
+    await fc.assert(
       fc.property(fc.maxSafeInteger(), (value) => {
         let rest = BigInt.asUintN(64, (BigInt(value) << 1n) ^ (BigInt(value) >> 63n))
         const expected: number[] = []
@@ -71,8 +71,8 @@ describe('varints', () => {
     expect(() => cursor([...Array(9).fill(0xff), 0x01]).int64()).to.throw('more than 53 bits')
   })
 
-  it('never read beyond their end, whatever the bytes', () => {
-    fc.assert(
+  it('never read beyond their end, whatever the bytes', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 12 }), fc.boolean(), (bytes, is64) => {
         const reader = new VarintCursor().over(bytes, 0, bytes.length)
         try {

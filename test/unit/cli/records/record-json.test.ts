@@ -57,7 +57,7 @@ describe('recordJsonWriter', () => {
 })
 
 describe('parseRecordJson', () => {
-  it('gives back exactly what was written, whatever the bytes', () => {
+  it('gives back exactly what was written, whatever the bytes', async () => {
     const bytes = fc.option(fc.oneof(fc.uint8Array({ maxLength: 40 }), anyText), { nil: null })
     const buffer = (part: Uint8Array | string | null) => (part === null ? null : Buffer.from(part))
     const name = anyText
@@ -78,7 +78,7 @@ describe('parseRecordJson', () => {
         timestampMs: 1_700_000_000_000,
       })
     })
-    fc.assert(property, { numRuns: 300 })
+    await fc.assert(property, { numRuns: 300 })
   })
 
   it('takes what people write by hand', () => {
