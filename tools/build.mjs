@@ -219,7 +219,7 @@ const loadedLater = loadingLater(laterParts)
 const queuesLater = loadingLater({ 'queues/queues': laterParts['queues/queues'] })
 
 /**
- * Errors with their table, and the streams' JSON, are the largest modules that both would have; the client exports them.
+ * Errors with their table, and the streams' JSON, are the largest modules of both; the client exports them.
  * @param {string} client how a part imports the client
  * @returns {import('esbuild').Plugin}
  */
@@ -277,8 +277,33 @@ const ownWs = {
   name: 'own-ws',
   setup(setup) {
     setup.onResolve({ filter: /^ws$/ }, () => ({ path: './ws.js', external: true }))
-    setup.onLoad({ filter: /node_modules.ws.lib.[\w-]+\.js$/ }, ({ path }) => ({
-      contents: readFileSync(path, 'utf8').replace(/\brequire\((?='\w)/g, 'process.getBuiltinModule('),
+    setup.onLoad({ filter: wsSources }, loadWithoutRequire)
+  },
+}
+const wsSources = /node_modules.ws.lib.[\w-]+\.js$/
+
+/** @type {(file: { path: string }) => { contents: string }} */
+const loadWithoutRequire = ({ path }) => ({
+  contents: readFileSync(path, 'utf8')
+    .replace(/process\.env\.WS_NO_\w+/g, 'true')
+    .replace(/\brequire\((?='\w)/g, 'process.getBuiltinModule('),
+})
+
+/**
+ * Lets programs bundle the client of the package `streambus`, too.
+ * @type {import('esbuild').Plugin}
+ */
+const bundleableClient = {
+  name: 'bundleable-client',
+  setup(setup) {
+    setup.onResolve({ filter: /^ws$/ }, ({ importer }) =>
+      importer.endsWith('node-socket.ts') ? { path: join(root, 'node_modules/ws/wrapper.mjs') } : undefined,
+    )
+    setup.onLoad({ filter: wsSources }, loadWithoutRequire)
+    // webpack fails if this file is missing, although Node.js never loads it.
+    setup.onLoad({ filter: /carriers.worker-port\.ts$/ }, ({ path }) => ({
+      contents: readFileSync(path, 'utf8').replace('./streams-worker.js', '../client/streams-worker.js'),
+      loader: 'ts',
     }))
   },
 }
@@ -293,7 +318,6 @@ const clientBundles = {
   },
   ws: {
     entryPoints: { 'client/ws': './node_modules/ws/wrapper.mjs' },
-    define: { 'process.env.WS_NO_BUFFER_UTIL': 'true', 'process.env.WS_NO_UTF_8_VALIDATE': 'true' },
     plugins: [ownWs],
     minifySyntax: true,
   },
@@ -328,6 +352,15 @@ const clientBundles = {
     external: ['@bufbuild/protobuf', '@cfworker/json-schema'],
     plugins: [errorsOf('streambus-client')],
     minifySyntax: true,
+  },
+  // `streambus/schemas` in a page must throw the errors of the page's client.
+  schemasOfPages: {
+    target: forBrowsers.target,
+    platform: 'browser',
+    minify: true,
+    sourcemap: false,
+    entryPoints: { 'schemas.browser': 'src/client/schemas/index.ts' },
+    plugins: [errorsOf('./client/browser.js')],
   },
   // A classic script without imports: that works in every browser with shared workers, wherever it is copied.
   streamsWorker: {
@@ -437,7 +470,7 @@ export async function buildDist() {
     outdir: 'dist',
     bundle: true,
     metafile: true,
-    plugins: [packagesApart],
+    plugins: [bundleableClient, packagesApart],
     entryPoints: Object.fromEntries(onMain),
   })
   const inOneFile = { ...common, outdir: 'dist', bundle: true }
