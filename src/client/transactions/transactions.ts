@@ -175,7 +175,7 @@ export class Transactions {
       if (name === 'TRANSACTION_ABORTABLE') throw new StreamBusError(name, message, { remedy: runAgain })
       if (name === 'INVALID_TXN_STATE') throw cause
       // Even a refusal may be the response to a retry whose first attempt succeeded.
-      const what = `the transaction may or may not be committed: ${message}`
+      const what = `the transaction may be committed: ${message}`
       if (name !== 'PRODUCER_FENCED') {
         this.fatal = new StreamBusError('TRANSACTION_OUTCOME_UNKNOWN', what, { cause, remedy: checkOutcome })
       }
