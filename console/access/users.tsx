@@ -157,7 +157,7 @@ function Actions({ user }: { user: UserView }) {
       <ChangeButton
         look="bad"
         title={`Delete ${name}`}
-        note={`${effect} Credentials stored with the user are lost. Unless the name can still log in, its rights are deleted too.`}
+        note={`${effect} Its stored credentials are lost. Unless the name can still log in, so are its rights.`}
         edits={() => [{ table: 'users', action: 'delete', row: { name } }]}
       />
     </div>

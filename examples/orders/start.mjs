@@ -38,7 +38,7 @@ const broken = new Set()
 /** @type {(path: string) => string} */
 const here = (path) => join(import.meta.dirname, path)
 
-/** @type {(files: Map<string, string | Buffer>) => Promise<string>} */
+/** @type {(files: Map<string, string | Uint8Array>) => Promise<string>} */
 async function serve(files) {
   const server = createServer(({ url }, response) => {
     if (url === '/billing') return response.writeHead(broken.has('webhook') ? 500 : 204).end()

@@ -61,7 +61,7 @@ export function judgeTopics(
   }
 }
 
-/** Returns the topics that can join `whole`, the last whole point before `newest`, each with the number of its point. */
+/** Returns the topics that can join `whole`, the last whole point before `newest`, with their points' numbers. */
 export function newerTopicsOf(whole: Catalog, newest: Catalog): Map<Uuid, number> {
   const { head } = newest
   if (head.clusterId !== whole.head.clusterId || head.region.term !== whole.head.region.term) return new Map()

@@ -10,8 +10,8 @@
  * every batch in flight is answered; then they are resent one by one, oldest first. The broker detects duplicates by
  * sequence number, and remembers five batches.
  *
- * If the oldest batch is refused for its sequence, and all its attempts were refused, neither it nor any later batch can
- * reach the log. They all take a new producer id and are renumbered. A batch that is in doubt never does, because a
+ * If the oldest batch is refused for its sequence, and all its attempts were refused, neither it nor any later batch
+ * can reach the log. They all take a new producer id and are renumbered. A batch that is in doubt never does, because a
  * frozen broker could still store its earlier attempt. It keeps its number, and asks the partition to skip the gap.
  *
  * A batch that is too large for the topic is split in two and keeps its sequence numbers, and later batches are kept as

@@ -21,8 +21,8 @@ export function setOptionHints(known: Hints): void {
 }
 
 /**
- * Throws USAGE if `options` isn't an object, or has an option that is not in `names`. `call` names the function, such as
- * `connect()`. An option that is undefined counts as left out.
+ * Throws USAGE if `options` isn't an object, or has an option that is not in `names`. `call` names the function, such
+ * as `connect()`. An option that is undefined counts as left out.
  */
 export function checkOptions(call: string, options: object | undefined, names: object): void {
   if (options === undefined) return

@@ -62,7 +62,7 @@ function present(bytes: Uint8Array | null): Uint8Array {
 
 /**
  * A codec for JSON that keeps every digit. An integer that a `number` would round is a `bigint`, and such a decimal an
- * `ExactNumber`. What JSON lacks is refused, such as a `Set`, bytes or NaN. Without `validate`, nothing else is checked.
+ * `ExactNumber`. What JSON lacks is refused, such as a `Set`, bytes or NaN. Only `validate` checks more.
  * @example
  * const flight = json({ validate: (value) => FlightSchema.parse(value) })
  */

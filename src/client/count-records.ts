@@ -60,7 +60,7 @@ export async function recordsIn(
 function offsetsIn(details: readonly PartitionDetail[], ranges: readonly OffsetRange[]): PartitionCount[] {
   const whole = details.map(({ partition }) => ({ partition, fromOffset: 0, endOffset: -1 }))
   return (ranges.length === 0 ? whole : ranges).map(({ partition, fromOffset, endOffset }) => {
-    const { logStartOffset = -1, highWatermark = -1 } = details[partition] ?? {}
+    const { logStartOffset, highWatermark } = details[partition] ?? { logStartOffset: -1, highWatermark: -1 }
     const end = endOffset < 0 ? highWatermark : Math.min(endOffset, highWatermark)
     const records = highWatermark < 0 ? -1 : Math.max(0, end - Math.max(fromOffset, logStartOffset))
     return { partition, records, isExact: records === 0 }

@@ -53,7 +53,7 @@ describe('a flow with an encrypted source', () => {
       .aggregate('seen', [], (seen, { city }) => [...seen, city])
       .map((seen, person) => results.push(`${person}: ${seen}`))
     await app.run(at.toEnd)
-    return results.sort()
+    return results.sort((one, other) => String(one).localeCompare(String(other)))
   }
 
   it("doesn't start until it is told how to store values", async () => {
@@ -112,7 +112,7 @@ describe('a flow with an encrypted source', () => {
 
   it('joins and is read by key, although its keys are encrypted', async () => {
     await at.create({ in: 1, rows: 4, out: 1 })
-    const people = [...'abcdefgh']
+    const people = Array.from('abcdefgh')
     await at.send(
       'rows',
       people.map((person) => [person, person, 1]),

@@ -172,8 +172,9 @@ async function checkBundlers(around) {
   for (const { name } of packages) {
     const project = new SampleProject(around.folder, `bundled-${name}`)
     project.install(around.tarballs[name].file, ...bundlers)
-    for (const [sample, file] of Object.entries({ 'bundled.ts': 'bundled.js', 'bundled-flow.ts': 'node.js' })) {
-      const source = readFileSync(new URL(`./samples/${sample}`, import.meta.url), 'utf8')
+    const bundledSamples = { './samples/bundled.ts': 'bundled.js', './samples/bundled-flow.ts': 'node.js' }
+    for (const [sample, file] of Object.entries(bundledSamples)) {
+      const source = readFileSync(new URL(sample, import.meta.url), 'utf8')
       project.write(file, transformSync(source.replaceAll("'streambus-client", `'${name}`), { loader: 'ts' }).code)
     }
     const { folder } = project

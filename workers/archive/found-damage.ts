@@ -29,10 +29,11 @@ export function damageProblemsOf(topics: readonly CatalogTopic[]): ArchiveProble
     .map(({ name, configs, partitions }) => {
       const partition = partitions.findIndex(({ damaged }) => damaged !== undefined)
       const { baseOffset, endOffset } = partitions[partition]!.damaged![0]!
+      const where = `the offsets ${baseOffset} to ${endOffset - 1} of partition ${partition}`
       return {
         code: 'ARCHIVE_DAMAGED',
         severity: 'error',
-        what: `The backup of ${name} is damaged, at the offsets ${baseOffset} to ${endOffset - 1} of partition ${partition}.`,
+        what: `The backup of ${name} is damaged, at ${where}.`,
         remedy: isTiered(configs)
           ? 'The brokers upload again what they still have. Put its other objects back from a copy, and check them ' +
             'with `streambus backup verify`.'

@@ -22,7 +22,7 @@ export interface Owner {
   readonly firstNumber?: number | undefined
 }
 
-/** A whole point in which some topics are newer. Its name is that of the whole point, a plus, and that of the newest. */
+/** A whole point in which some topics are newer. Its name joins the whole point's and the newest's with a plus. */
 export interface JoinedCatalog extends StoredCatalog {
   /** The points of the newer topics. */
   readonly origins: ReadonlyMap<Uuid, StoredCatalog>

@@ -25,7 +25,7 @@ export function withDoubt(message: string): string {
   return `${message.replace(/\.$/, '')}; what was sent may be stored`
 }
 
-/** Returns a copy that says "may be stored", in its message and in its field. Several records may share the original. */
+/** Returns a copy that says "may be stored", in its message and its field. Several records may share the original. */
 export function mayBeStored(error: StreamBusError): StreamBusError {
   if (error.mayBeStored) return error
   const message = withDoubt(error.message)

@@ -30,7 +30,7 @@ export function* needsOf(
     const { isOrdered } = queue.config
     for (const [topicId, windows] of queue.topics) {
       for (const { partition, partitionId } of topics.topicById(topicId)?.partitions ?? []) {
-        const { startOffset = 0, firstDueMs } = windows[partition] ?? {}
+        const { startOffset, firstDueMs } = windows[partition] ?? { startOffset: 0, firstDueMs: 0 }
         table.add(partitionId, { jobOffset: Math.max(0, startOffset), jobDueMs: firstDueMs ?? 0, isOrdered })
       }
     }

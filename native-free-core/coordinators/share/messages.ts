@@ -32,7 +32,7 @@ export function json<Value>(): Shape<Value> {
 }
 
 const nothing = struct({})
-/** Offsets that `waiting` includes, although some may have no job. `isExact` holds once the front end has counted them. */
+/** Offsets that `waiting` includes, though some may have no job. `isExact` holds once the front end counts them. */
 export interface UnreadJobs {
   readonly unread?: readonly { readonly partitionId: number; readonly fromOffset: number; readonly toOffset: number }[]
 }

@@ -1,5 +1,5 @@
 /**
- * Fetches one issuer's keys, keeps them for a time while it is down, and knows whether clients could get a new token from it.
+ * Fetches one issuer's keys, keeps them for a time while it is down, and knows whether it can still issue tokens.
  * Runs on: front-end threads. Touches: the issuer's two public documents, the log.
  */
 import { oidcLimits } from '#core/base/config/oidc-limits.js'

@@ -52,7 +52,7 @@ export const unreachable: Standing = {
 /** The limit applies to each shard. */
 const maxRequestsAtOnce = 16
 
-/** Results are in the order of `ranges`. Each shard is asked for a few partitions at a time, because it has other work. */
+/** Results are in the order of `ranges`. Each shard is asked for a few partitions at a time, as it has other work. */
 export async function standingsOf(
   services: BaseServices,
   ranges: readonly OffsetRange[],

@@ -20,7 +20,7 @@ export interface DeliveryOptions {
   readonly quiet?: boolean
 }
 
-/** These concern one record, which is not stored unless the error says so. Others, such as an outage, fail all records alike. */
+/** These concern one record, which is not stored unless the error says so. Others, such as an outage, concern all. */
 const refusalNames: readonly ErrorName[] = ['INVALID_RECORD', 'INVALID_TIMESTAMP', 'MESSAGE_TOO_LARGE']
 
 export class Deliveries {

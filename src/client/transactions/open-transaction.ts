@@ -27,7 +27,7 @@ function checked(record: ProducerRecord): ProducerRecord {
 }
 
 /** The failure aborts the transaction, so the records that were acknowledged are not stored either. */
-function asAborted(error: { mayBeStored?: boolean }): never {
+function asAborted(error: Error & { mayBeStored?: boolean }): never {
   delete error.mayBeStored
   throw error
 }

@@ -11,7 +11,8 @@ export const fileReference = '${file}'
 /** The keys whose text has a secret itself, instead of a variable. */
 export function plainSecretsOf(config: Config, rows: SettingRows): string[] {
   return Object.keys(rows).filter((key) => {
-    const [text = '', { kind }] = [config[key], rows[key]!]
+    const text = config[key] ?? ''
+    const { kind } = rows[key]!
     const rest = text.replace(variable, '')
     if (kind === undefined || text === '' || text === fileReference) return false
     if (kind === 'url') return /:[^/@][^/]*@/.test(rest)

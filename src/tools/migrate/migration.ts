@@ -252,8 +252,8 @@ export class Migration {
   }
 
   /**
-   * Throws if a compacted topic differs from its copy. The source may have removed a tombstone before it was copied, and
-   * only a comparison shows that. Call this when the copy has caught up.
+   * Throws if a compacted topic differs from its copy. The source may have removed a tombstone before it was copied,
+   * and only a comparison shows that. Call this when the copy has caught up.
    */
   async checkCompacted(): Promise<void> {
     const { route, planner, options, throttle } = this
@@ -265,7 +265,8 @@ export class Migration {
     if (differing.length === 0) return
     throw failure(
       `nothing was finished: the copy of ${someOf(differing.map(({ topic }) => topic))} can't be trusted`,
-      `${differing[0]!.differences[0]}. If ${route.source.name} was in use, run this again. ${startOver(route.target.name)}`,
+      `${differing[0]!.differences[0]}. If ${route.source.name} was in use, run this again. ` +
+        startOver(route.target.name),
     )
   }
 

@@ -66,7 +66,7 @@ const finalRefusals: readonly ErrorName[] = [
   'STREAM_CONFLICT',
 ]
 
-/** Returns true if the request may be a repeat whose first attempt was stored, before the rules or the rights changed. */
+/** Returns true if the request may be a repeat whose first attempt was stored, before the rules or rights changed. */
 export function mayBeStoredRepeat(call: Call, { name }: StreamBusError): true | undefined {
   return (call.header('producer-seq') !== undefined && !finalRefusals.includes(name)) || undefined
 }

@@ -163,7 +163,8 @@ export class ChangeRouter {
     // Of a row that is gone, only the deletion of its former key is left to send.
     const last = records.pop()!
     const names = relation.columns.filter((_, index) => after![index] === undefined).map(({ name }) => name)
-    if (found.row) records.push({ ...last, headers: { ...last.headers, 'streambus-reread': JSON.stringify(names) } })
+    const headers = Object.assign({ 'streambus-reread': JSON.stringify(names) }, last.headers)
+    if (found.row) records.push({ ...last, headers })
     if (records.length === 0) return
     if (part !== undefined) return this.writeCopied(tx, route, records, [before, found.row], part)
     return this.output.write(tx, records, table)

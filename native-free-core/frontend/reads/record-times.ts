@@ -4,7 +4,7 @@
  */
 import { brokerAccount } from '../fair/account.js'
 import type { BaseServices } from '../front-end-services.js'
-import { searchBatch } from '../reads/offset-for-time.js'
+import { searchBatch } from './offset-for-time.js'
 
 /** A group that stands still asks for the same records again and again. */
 const maxRemembered = 10_000
