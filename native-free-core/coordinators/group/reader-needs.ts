@@ -31,7 +31,7 @@ export function* needsOf(
     for (const [topicId, windows] of queue.topics) {
       for (const { partition, partitionId } of topics.topicById(topicId)?.partitions ?? []) {
         const { startOffset, firstDueMs } = windows[partition] ?? { startOffset: 0, firstDueMs: 0 }
-        table.add(partitionId, { jobOffset: Math.max(0, startOffset), jobDueMs: firstDueMs ?? 0, isOrdered })
+        table.add(partitionId, { jobOffset: Math.max(0, startOffset), jobDueMs: firstDueMs, isOrdered })
       }
     }
     if (pace.isDue(10 + 10 * queue.windowCount)) yield
