@@ -33,6 +33,8 @@ function stateOf(queue: QueueSummary): readonly [text: string, tone: string] {
   const trouble = troubleOf(queue)
   if (trouble === 'is held up') return ['Held up', 'bad']
   if (queue.topics.length === 0) return ['No topic that you may see', 'calm']
+  if (queue.holdsRetention)
+    return [`Old jobs hold back retention${workers === 0 ? ', and there is no worker' : ''}`, 'warn']
   if (trouble === 'is behind') return ['Behind', 'warn']
   if (waiting > 0 && workers === 0) return ['Jobs wait, and there is no worker', trouble && 'warn']
   if (waiting + running + dying > 0) return ['Working', '']

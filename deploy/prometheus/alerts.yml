@@ -127,6 +127,14 @@ groups:
           summary: Queue {{ $labels.queue }} can't store its dead letters, or can't read its topic.
           action: "streambus queue describe {{ $labels.queue }} names the cause."
 
+      - alert: StreamBusQueueHoldsRetention
+        expr: max by (job, queue) (streambus_queue_holds_retention) > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: Queue {{ $labels.queue }} has jobs that are older than its topic's retention, so the topic grows.
+          action: Start or add workers. If nobody needs the jobs, discard them with streambus queue reset or queue delete.
+
       # A series that is new counts from 0, so that the first losses of a queue aren't missed.
       - alert: StreamBusJobsLost
         expr: >-
@@ -136,7 +144,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $value }} jobs of queue {{ $labels.queue }} ended as {{ $labels.outcome }} before they were done."
-          action: If they were dropped, give the queue a dead-letter topic. If they expired, raise the topic's retention or add workers.
+          action: If they were dropped, give the queue a dead-letter topic. If they expired, remove the topic's retention.bytes or compaction, or find out who deleted records.
 
       - alert: StreamBusRequestErrors
         expr: >-

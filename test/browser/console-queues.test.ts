@@ -208,6 +208,11 @@ describe('queues in the console', () => {
     expect(await counts()).to.match(/^about 2,about 1,1,/)
   })
 
+  it('says that a queue holds back retention', async () => {
+    await openChanged('/queues/mails', '"holdsRetention":false', '"holdsRetention":true ')
+    await room.see(/^Old jobs hold back retention/)
+  })
+
   it('has no such page if the broker has no queues to offer', async () => {
     await openChanged('/queues', 'queues', 'others')
     await room.see('There is no such page')

@@ -9,6 +9,7 @@ import { HttpClient } from '../support/http-client.js'
 import { rootToken, withRoot } from '../support/kafka-access.js'
 import { edgesAround, pipelineOf } from '../support/pipeline.js'
 import { QueueFixture, untilCounts } from '../support/queue-fixture.js'
+import { runCli } from '../support/run-cli.js'
 import { until } from '../support/until.js'
 
 describe('the figures of queues', () => {
@@ -43,7 +44,7 @@ describe('the figures of queues', () => {
   after(() => fixture.stop())
 
   it('are in the metrics', async () => {
-    const series = await until(() => seriesFor(rootToken).then((all) => all.length === 36 && all))
+    const series = await until(() => seriesFor(rootToken).then((all) => all.length === 39 && all))
     expect(series).to.include.members([
       ...Object.entries({ waiting: 3, delayed: 1, running: 1, retrying: 1, dying: 0 }).map(
         ([state, count]) => `jobs{queue="mails",state="${state}"} ${count}`,
@@ -93,9 +94,41 @@ describe('the figures of queues', () => {
       const series = await seriesFor(token)
       expect(series.filter((line) => line.includes('queue="hidden"')))
         .to.eql(series)
-        .and.have.length(12)
+        .and.have.length(13)
     } finally {
       await ann.close()
     }
+  })
+
+  it("show a queue whose first job is older than its topic's retention, until the job is gone", async () => {
+    const { client } = fixture
+    const idle = client.queue('idle')
+    const holders = async () =>
+      (await client.admin().listQueues()).filter((one) => one.holdsRetention).map((one) => one.group)
+    const cli = async (line: string) =>
+      (await runCli([...line.split(' '), '--server', fixture.server, '--token', rootToken])).stderr
+    expect(await holders()).to.eql([])
+    await client.admin().alterTopicConfig('idle', { 'retention.ms': '30m' })
+    await until(async () => (await holders()).join() === 'idle')
+    expect(await cli('queue list')).to.equal('idle: its unfinished jobs hold back retention, so its topic grows\n')
+    expect(await cli('queue describe idle')).to.contain('Topic idle grows past its retention')
+    await until(async () => (await seriesFor(rootToken)).includes('holds_retention{queue="idle"} 1'))
+    expect(await seriesFor(rootToken)).to.include('holds_retention{queue="mails"} 0')
+    await idle.reset('latest')
+    expect(await holders()).to.eql([])
+  })
+
+  it('count no marker as a waiting job, also where the queue has not read yet', async () => {
+    const { client } = fixture
+    const queue = client.queue('booked', { partitions: 1 })
+    await queue.add(0)
+    const producer = client.producer({ transactionalId: 'booked' })
+    const records = Array.from({ length: 1000 }, (_, key) => ({ topic: 'booked', key: `${key}`, value: '1' }))
+    for (let round = 0; round < 5; round++) await producer.transaction((tx) => tx.sendBatch(records))
+    await until(async () => (await queue.describe()).partitions[0].endOffset === 5006)
+    const described = await queue.describe()
+    expect(described).to.include({ waiting: 5001, isExact: true }).and.not.have.property('unread')
+    expect(described.partitions[0].waiting).to.equal(5001)
+    await until(async () => (await client.admin().listQueues({ prefix: 'booked' }))[0].waiting === 5001)
   })
 })

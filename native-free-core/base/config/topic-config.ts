@@ -221,6 +221,14 @@ export function effectiveTopicConfig(entries: Readonly<Record<string, string>>):
   return all
 }
 
+/** The age at which the topic's records expire, or -1 if they never do. */
+export function retentionMsOf(entries: Readonly<Record<string, string>>): number {
+  if (holdsStreams(entries)) return -1
+  const all = { ...impliedDefaultsOf(entries), ...entries }
+  const retentionMs = Number(all['retention.ms'] ?? topicConfigTable['retention.ms'].defaultValue)
+  return all['cleanup.policy'] === 'compact' || retentionMs > most ? -1 : retentionMs
+}
+
 export function isCompacted(entries: Readonly<Record<string, string>>): boolean {
   return hasCompactPolicy(entries) || hasCompactPolicy(impliedDefaultsOf(entries))
 }

@@ -4,7 +4,7 @@
  */
 import { effectiveQueueEntries } from '#core/base/config/queue-config.js'
 import { queueLimits } from '#core/base/config/queue-limits.js'
-import { hasDelays } from '#core/base/config/topic-config.js'
+import { hasDelays, retentionMsOf } from '#core/base/config/topic-config.js'
 import { countText, roundedSpanText } from '#core/base/text/quantities.js'
 import type { TopicImage } from '#core/cluster/metadata/metadata-image.js'
 import type {
@@ -97,6 +97,7 @@ export class Descriptions {
       oldest,
       isEstimate,
       isExact: counted.length === unread.length,
+      holdsRetention: shown.some(([topic, window]) => this.holdsRetention(topic, window)),
       problem,
       unread: counted,
     }
@@ -127,7 +128,13 @@ export class Descriptions {
 
   private warningsOf(group: ShareGroup, shown: Shown): string[] {
     const warnings = new Set<string>()
-    for (const [{ name, configs, partitions, topicId }, window] of shown) {
+    for (const [topic, window] of shown) {
+      const { name, configs, partitions, topicId } = topic
+      if (this.holdsRetention(topic, window)) {
+        warnings.add(
+          `Topic ${name} grows past its retention, because it keeps unfinished jobs. Finish or discard them.`,
+        )
+      }
       if ((configs['flush'] ?? 'commit') !== 'commit') {
         warnings.add(`Topic ${name} has flush=${configs['flush']}, so a power cut can lose jobs. Set flush=commit.`)
       }
@@ -147,9 +154,17 @@ export class Descriptions {
     }
     if (group.totals.expired > 0) {
       const count = countText(group.totals.expired)
-      warnings.add(`Its topics deleted ${count} of its jobs before they were finished. Check their retention.`)
+      warnings.add(
+        `Its topics lost ${count} of its unfinished jobs to retention.bytes, compaction or a deletion of records.`,
+      )
     }
     return [...warnings].slice(0, 20)
+  }
+
+  private holdsRetention({ configs }: TopicImage, { runs: { first } }: JobWindow): boolean {
+    if (first === undefined || first.timeMs <= 0) return false
+    const retentionMs = retentionMsOf(configs)
+    return retentionMs >= 0 && this.parts.clock.nowMs - first.timeMs > retentionMs
   }
 
   private isFull(group: ShareGroup, { openCount, counts }: JobWindow): boolean {

@@ -14,7 +14,7 @@ const outcomes = ['done', 'dead', 'dropped', 'expired'] as const
 /** What the alerts look for comes first. The name decides the rest, so that series don't come and go. */
 function rankOf(queue: QueueSummary): number {
   if (queue.problem !== '') return 3
-  return troubleOf(queue) !== '' ? 2 : Number(queue.dropped + queue.expired > 0)
+  return troubleOf(queue) !== '' || queue.holdsRetention ? 2 : Number(queue.dropped + queue.expired > 0)
 }
 
 export function queueMetricsOf(queues: readonly QueueSummary[]): ScrapedSample[] {
@@ -31,6 +31,7 @@ function seriesOf(one: QueueSummary): ScrapedSample[] {
     { name: 'streambus_queue_oldest_wait_seconds', labels: { queue }, value: (one.oldest?.waitedMs ?? 0) / 1000 },
     { name: 'streambus_queue_workers', labels: { queue }, value: one.workers },
     { name: 'streambus_queue_problem', labels: { queue }, value: Number(one.problem !== '') },
+    { name: 'streambus_queue_holds_retention', labels: { queue }, value: Number(one.holdsRetention) },
   ]
   for (const state of states)
     samples.push({ name: 'streambus_queue_jobs', labels: { queue, state }, value: one[state] })

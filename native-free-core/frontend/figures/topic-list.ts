@@ -5,8 +5,7 @@
  * A search through 100,000 topics takes 25 ms, one slice per turn. Its result serves later pages and repeated requests
  * for 50 times as long as it took, so an open console costs at most 2 % of a core.
  */
-import { impliedDefaultsOf, topicConfigTable } from '#core/base/config/topic-config.js'
-import { holdsStreams } from '#core/base/config/topic-kind.js'
+import { retentionMsOf } from '#core/base/config/topic-config.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { MetadataImage, TopicImage } from '#core/cluster/metadata/metadata-image.js'
 import type { ListTopicsRequest, ListTopicsResponse, TopicSummary } from '#core/wire/protocol/codecs.generated.js'
@@ -155,7 +154,7 @@ export class TopicList {
       writtenBytesPerS,
       readPerS,
       readBytesPerS,
-      retentionMs: retentionMsOf(topic),
+      retentionMs: retentionMsOf(topic.configs),
       expiresMs: expiryOf(topic, figures),
       writtenPoints,
       isExact: unsureRecordsOf(figures) === 0,
@@ -169,14 +168,7 @@ function compare(one: Entry, other: Entry): number {
   return one.topic.name < other.topic.name ? -1 : 1
 }
 
-function retentionMsOf(topic: TopicImage): number {
-  if (holdsStreams(topic.configs)) return -1
-  const configs = { ...impliedDefaultsOf(topic.configs), ...topic.configs }
-  const retentionMs = Number(configs['retention.ms'] ?? topicConfigTable['retention.ms'].defaultValue)
-  return configs['cleanup.policy'] === 'compact' || retentionMs > Number.MAX_SAFE_INTEGER ? -1 : retentionMs
-}
-
 function expiryOf(topic: TopicImage, { oldestMs }: FiguresOfTopic): number {
-  const retentionMs = retentionMsOf(topic)
+  const retentionMs = retentionMsOf(topic.configs)
   return retentionMs < 0 || oldestMs < 0 ? -1 : Math.min(oldestMs + retentionMs, Number.MAX_SAFE_INTEGER)
 }

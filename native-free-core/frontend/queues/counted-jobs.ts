@@ -14,10 +14,10 @@ export async function withCountedJobs<Queue extends QueueSummary & Partial<Pick<
   services: BaseServices,
   { unread = [], ...rest }: Queue & UnreadJobs,
 ): Promise<Queue> {
-  const queue = rest as unknown as Queue
-  // A coordinator of 0.26 lacks the field.
-  let { waiting, isExact = false, partitions } = queue
-  if (unread.length === 0) return { ...queue, isExact }
+  // A coordinator of 0.26 lacks the two flags.
+  const queue = { isExact: false, holdsRetention: false, ...(rest as object) } as Queue
+  if (unread.length === 0) return queue
+  let { waiting, isExact, partitions } = queue
   const patience = new Promise<[]>((resolve) => services.context.loop.after(patienceMs, () => resolve([])))
   const standings = await Promise.race([standingsOf(services, unread, { isPartial: true }), patience])
   const image = services.context.cluster.image()

@@ -60,7 +60,11 @@ export async function listQueues(invocation: Invocation, prefix: string): Promis
     one.oldest === null ? '-' : spanText(one.oldest.waitedMs),
   ]
   printTable(['QUEUE', 'WORKERS', ...stateHeads, 'DONE', 'DEAD', 'OLDEST'], queues.map(rowOf))
-  for (const { group, problem } of queues) if (problem !== '') printStderr(visibleInLine(`${group}: ${problem}`))
+  for (const { group, problem, holdsRetention } of queues) {
+    if (problem !== '') printStderr(visibleInLine(`${group}: ${problem}`))
+    if (holdsRetention)
+      printStderr(visibleInLine(`${group}: its unfinished jobs hold back retention, so its topic grows`))
+  }
 }
 
 function jobCells(counts: JobCounts, isExact: boolean): (string | number)[] {

@@ -17,6 +17,7 @@ const queueOf = (group: string, fields = {}) => ({
   workers: 1,
   oldest: null,
   isEstimate: false,
+  holdsRetention: false,
   problem: '',
   donePerS: 5,
   deadPerS: 1,
@@ -30,11 +31,12 @@ describe('a scrape', () => {
     const odd = [
       queueOf('z-held', { problem: 'no topic' }),
       queueOf('z-alone', { workers: 0, oldest: waited('z-alone', 60_000) }),
+      queueOf('z-old', { holdsRetention: true }),
       queueOf('z-lost', { expired: 1 }),
     ]
     const [leftOut, ...samples] = queueMetricsOf([...calm, ...odd])
-    expect(leftOut).to.eql({ name: 'streambus_queues_left_out', value: 1003 - fixedLimits.queuesInMetrics })
-    expect(samples).to.have.length(12 * fixedLimits.queuesInMetrics)
+    expect(leftOut).to.eql({ name: 'streambus_queues_left_out', value: 1004 - fixedLimits.queuesInMetrics })
+    expect(samples).to.have.length(13 * fixedLimits.queuesInMetrics)
     expect(samples.map(({ labels }) => labels.queue)).to.include.members(odd.map(({ group }) => group))
   })
 

@@ -63,6 +63,7 @@ const summary = {
   oldest: { description: 'The job that has waited longest, with `topic`, `id` and `waitedMs`. Null: none waits.' },
   isEstimate: flag('`waiting` and `delayed` are right only in their sum.'),
   isExact: flag('Otherwise `waiting` is an upper bound.'),
+  holdsRetention: flag("Its first unfinished job is older than the topic's retention, so the topic grows."),
   problem: text("Why dead letters can't be stored or the topic can't be read. Empty if all is well."),
 }
 const description = objectOf({
