@@ -20,7 +20,7 @@ import { brotliDecompressSync } from 'node:zlib'
 import { bundledPackages, pagePackages } from './bundled-packages.mjs'
 import { packageFolders, packageTexts } from './licenses.mjs'
 import { install, root } from './prepare.mjs'
-import { markedName, markPrivateNames } from './short-private-names.mjs'
+import { markedName, markPrivateNames, withShortNames } from './short-private-names.mjs'
 import { staleSources, writeBuildStamp } from './stale.mjs'
 
 const isProgram = import.meta.url === pathToFileURL(process.argv[1] ?? '').href
@@ -120,18 +120,27 @@ const errorTableWithout = (errors, remedies) => ({
 })
 const smallErrorTable = errorTableWithout(errorsNeverInPages, errorsOfOthers)
 
-/** The console's first page needs the admin's requests, so loading them on demand would only delay it. */
-const eagerParts = {
+/**
+ * Imports these parts at the start instead of on demand. Within one file, `import()` saves no download, and esbuild
+ * then wraps every module of the part and keeps more unused code.
+ * @param {string[]} modules the ends of their paths
+ * @returns {import('esbuild').Plugin}
+ */
+const eagerParts = (modules) => ({
   name: 'eager-parts',
   setup(setup) {
-    setup.onLoad({ filter: /client\/admin\.ts$/ }, ({ path }) => {
-      const source = readFileSync(path, 'utf8')
-      const [call, part] = /loadPart\(import\(('[^']+')\)\)/.exec(source)
-      const contents = `import * as eagerPart from ${part}\n${source.replace(call, 'Promise.resolve(eagerPart)')}`
-      return { contents, loader: 'ts' }
+    const call = new RegExp(String.raw`\bimport\(('[^']*/(?:${modules.join('|')})\.js')\)`, 'g')
+    setup.onLoad({ filter: /src.client..*\.ts$/ }, ({ path }) => {
+      const imports = []
+      const source = readFileSync(path, 'utf8').replace(call, (_, part) => {
+        const name = `eagerPart${imports.length}`
+        imports.push(`import * as ${name} from ${part}\n`)
+        return `Promise.resolve(${name})`
+      })
+      return imports.length === 0 ? undefined : { contents: imports.join('') + withShortNames(source), loader: 'ts' }
     })
   },
-}
+})
 
 /**
  * The client's class refers to typed topics, queues and streams, which the console never opens.
@@ -192,6 +201,8 @@ const inlinedTables = {
  */
 const laterParts = {
   'processing/index': { file: 'processing', source: 'src/client/processing/index.ts' },
+  'group-admin': { file: 'groups', source: 'src/client/processing/group-admin.ts' },
+  'count-records': { file: 'counts', source: 'src/client/count-records.ts' },
   'admin-requests': { file: 'admin', source: 'src/client/admin-requests.ts' },
   'streams/streams': { file: 'streams', source: 'src/client/streams/streams.ts' },
   'keys/keys': { file: 'keys', source: 'src/client/keys/keys.ts' },
@@ -217,6 +228,8 @@ const loadingLater = (parts) => ({
 })
 const loadedLater = loadingLater(laterParts)
 const queuesLater = loadingLater({ 'queues/queues': laterParts['queues/queues'] })
+// The gzip parts stay lazy, because they compute their tables when they load.
+const othersAtOnce = eagerParts(Object.keys(laterParts).filter((module) => !/queues|gzip/.test(module)))
 
 /**
  * Errors with their table, and the streams' JSON, are the largest modules of both; the client exports them.
@@ -253,6 +266,11 @@ const sharedNames = [
   'isFullFor hasSpaceFor isHeldUp setIdentity takeOut failAll sealAll addSlot firstIndex',
   'appendSmall growOrSeal isGrown mayGrow',
   'isTokenRenewable isInCluster connectAtMs addSubscription isAsked stopReason readKeyAndValue',
+  'subscriptionId compactedOffset isInDoubt isTransactional baseSequence nextSequence remainingBytes missingCount',
+  'maxMissing schedulePump isIdempotent baseTimestamp appendTimestamp skipsGap loadingCluster defaultClientName',
+  'placementVersion hasUnsafeBatches isInterrupted lacksWitness probeSucceeded isUntilEnd aliveAtMs hasHeard',
+  'closeUnlessNeededSince witnessAnswered needsWitness closeIfOpenedBefore outOfRange partitionLeaderEpoch',
+  'lastOffsetDelta isExhausted loadUnpacker produceBytes atEndOfTurn startTimer lookUp topicNames',
 ].flatMap((line) => line.split(' '))
 const shortNames = {
   mangleProps: new RegExp(`${markedName.source}|^(${sharedNames.join('|')})$`),
@@ -332,7 +350,7 @@ const clientBundles = {
   browserWhole: {
     ...minified,
     entryPoints: { 'client/browser.min': 'src/client/browser.ts' },
-    plugins: [smallErrorTable, inlinedTables, markPrivateNames, queuesLater],
+    plugins: [smallErrorTable, inlinedTables, othersAtOnce, markPrivateNames, queuesLater],
   },
   browserLater: {
     ...minified,
@@ -395,7 +413,8 @@ const consolePage = {
   plugins: [
     errorTableWithout(errorsOfPrograms, remediesNeverInConsole),
     inlinedTables,
-    eagerParts,
+    // The first page needs the admin's requests, so loading them on demand would only delay it.
+    eagerParts(['admin-requests']),
     withoutTypedTopics,
     withoutBulkSending,
     markPrivateNames,
@@ -407,6 +426,7 @@ const consolePage = {
     './src/client/sign-ticket.ts',
     './src/client/cluster/cluster.ts',
     './src/client/processing/index.ts',
+    './src/client/processing/group-admin.ts',
     './src/client/streams/streams.ts',
     './src/client/transactions/transactions.ts',
   ],

@@ -13,12 +13,22 @@ const inspectMethod = /^ {2}\[inspect\]\([^]*?^ {2}\}\n/gm
 export const markPrivateNames = {
   name: 'mark-private-names',
   setup(setup) {
-    setup.onLoad({ filter: /\.ts$/ }, ({ path }) => {
-      const source = readFileSync(path, 'utf8').replace(inspectMethod, '')
-      const contents = source.replace(/^(?:export )?class [^]*?^\}/gm, (one) => withoutSetFields(withMarks(one)))
-      return { contents, loader: 'ts' }
-    })
+    setup.onLoad({ filter: /\.ts$/ }, ({ path }) => ({
+      contents: withShortNames(readFileSync(path, 'utf8')),
+      loader: 'ts',
+    }))
   },
+}
+
+/**
+ * Does the plugin's work for another plugin that loads a file.
+ * @param {string} source one file
+ * @returns {string}
+ */
+export function withShortNames(source) {
+  return source
+    .replace(inspectMethod, '')
+    .replace(/^(?:export )?class [^]*?^\}/gm, (one) => withoutSetFields(withMarks(one)))
 }
 
 /**

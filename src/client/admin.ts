@@ -31,7 +31,6 @@ import type {
 } from './group-types.js'
 import { inspect, type InspectArguments, inspectAs } from './inspect.js'
 import { loadPart } from './load-part.js'
-import { loadProcessing } from './load-processing.js'
 import { loadQueues } from './load-queues.js'
 import type { QueueSummary } from '#core/wire/protocol/queue-documents.js'
 import { loadTransactions } from './load-transactions.js'
@@ -251,7 +250,7 @@ export class Admin {
   }
 
   private async groups(): Promise<GroupAdmin> {
-    return new (await loadProcessing()).GroupAdmin(this.connection, this.topics)
+    return new (await loadPart(import('./processing/group-admin.js'))).GroupAdmin(this.connection, this.topics)
   }
 
   /** @internal */

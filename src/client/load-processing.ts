@@ -1,5 +1,5 @@
 /**
- * Loads the code for consumer groups, `run` and group administration, so that only pages that use it download it.
+ * Loads the code for consumer groups and `run`, so that only pages that use it download it.
  * Runs on: main thread of clients, browsers. Touches: the files beside the client.
  */
 import { loadPart } from './load-part.js'

@@ -5,6 +5,7 @@
 import { encodeUtf8 } from '#core/base/bytes/utf8.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { type HeaderBytes, noHeaders } from '#core/storage/log/record-batch-builder.js'
+import { nonTextBytes } from './non-text-bytes.js'
 
 /** A string, which is sent as UTF-8, or bytes. */
 export type BytesLike = string | Uint8Array
@@ -68,12 +69,7 @@ function encodeAt(text: string, bytes: Uint8Array, start: number): number {
 
 /** Throws USAGE unless the value is text, bytes or null. */
 export function bytesOrNull(value: BytesLike | null | undefined, what = 'value'): Uint8Array | null {
-  if (typeof value === 'string') return textToBytes(value)
-  if (value === null || value instanceof Uint8Array) return value
-  const kind = value === undefined ? 'missing' : `${typeof value === 'object' ? 'an object' : `a ${typeof value}`}`
-  throw new StreamBusError('USAGE', `the ${what} of a record is ${kind}; expected text, a Uint8Array or null`, {
-    remedy: 'Make it text or bytes, for example by JSON.stringify, or produce to a typed topic: client.topic(NAME).',
-  })
+  return typeof value === 'string' ? textToBytes(value) : nonTextBytes(value, what)
 }
 
 export function headersToBytes(headers: Headers | undefined): readonly HeaderBytes[] {

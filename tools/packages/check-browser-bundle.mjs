@@ -51,6 +51,8 @@ export async function checkBrowserBundle(project, server) {
     'admin',
     'browser',
     'cluster',
+    'counts',
+    'groups',
     'gunzip',
     'gzip',
     'keys',

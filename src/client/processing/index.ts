@@ -1,6 +1,6 @@
 /**
- * The code that a page loads only if it uses consumer groups, `run` or group administration. In the packages, it is a
- * separate file next to the browser client.
+ * The code that a page loads only if it uses consumer groups or `run`. In the packages, it is a separate file next to
+ * the browser client.
  * Runs on: main thread of clients, browsers. Touches: nothing.
  */
 import type { ConsumerDriver, DrivenConsumer } from './consumer-driver.js'
@@ -8,7 +8,6 @@ import { GroupMember } from './group-member.js'
 import { PatternReader } from './pattern-reader.js'
 
 export { ConsumerRun } from './consumer-run.js'
-export { GroupAdmin } from './group-admin.js'
 
 /** Throws USAGE. */
 export function driverOf(consumer: DrivenConsumer): ConsumerDriver {

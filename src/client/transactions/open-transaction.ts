@@ -4,10 +4,10 @@
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { Identify } from '../batch-sender.js'
+import { nonTextBytes } from '../non-text-bytes.js'
 import type { Producer } from '../producer.js'
 import type { ProducerOptions, ProducerRecord } from '../producer-options.js'
 import type { Transaction } from '../transaction-types.js'
-import { bytesOrNull } from '../text-bytes.js'
 
 export type MakeProducer = (options: ProducerOptions, identify: Identify) => Producer
 
@@ -21,8 +21,8 @@ export interface Identity {
  * another record.
  */
 function checked(record: ProducerRecord): ProducerRecord {
-  if (typeof record?.key !== 'string') bytesOrNull(record?.key ?? null, 'key')
-  if (typeof record?.value !== 'string') bytesOrNull(record?.value)
+  if (typeof record?.key !== 'string') nonTextBytes(record?.key ?? null, 'key')
+  if (typeof record?.value !== 'string') nonTextBytes(record?.value, 'value')
   return record
 }
 

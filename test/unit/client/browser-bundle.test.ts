@@ -14,6 +14,8 @@ const maxGzipBytes = {
   browser: 48_000,
   processing: 20_000,
   cluster: 6000,
+  counts: 1500,
+  groups: 5000,
   gunzip: 4000,
   gzip: 5000,
   admin: 4000,
@@ -55,6 +57,8 @@ describe('the bundle for browsers', () => {
       browser: [
         'admin',
         'cluster',
+        'counts',
+        'groups',
         'gunzip',
         'gzip',
         'keys',
@@ -74,12 +78,14 @@ describe('the bundle for browsers', () => {
       processing: ['"./browser.js"'],
       cluster: ['"./browser.js"'],
       admin: ['"./browser.js"'],
+      counts: [],
+      groups: ['"./browser.js"'],
       gunzip: [],
       gzip: [],
     }
     for (const [file, imports] of Object.entries(later)) {
       const { names, modules } = namesIn(readFileSync(`dist/client/${file}.js`, 'utf8'))
-      const common = ['Uint8Array', 'Promise', 'WeakMap'].filter((name) => names.has(name))
+      const common = ['Uint8Array', 'Promise', 'WeakMap', 'Math'].filter((name) => names.has(name))
       expect(common, 'a name that must be there').not.to.be.empty
       expect(modules.sort(), file).to.deep.equal(imports)
       expect([...names].filter((name) => namesOfNode.has(name))).to.deep.equal([])
