@@ -124,9 +124,10 @@ const smallErrorTable = errorTableWithout(errorsNeverInPages, errorsOfOthers)
  * Imports these parts at the start instead of on demand. Within one file, `import()` saves no download, and esbuild
  * then wraps every module of the part and keeps more unused code.
  * @param {string[]} modules the ends of their paths
+ * @param {(source: string) => string} rewrite the work of later plugins, which don't see a file that this one loads
  * @returns {import('esbuild').Plugin}
  */
-const eagerParts = (modules) => ({
+const eagerParts = (modules, rewrite) => ({
   name: 'eager-parts',
   setup(setup) {
     const call = new RegExp(String.raw`\bimport\(('[^']*/(?:${modules.join('|')})\.js')\)`, 'g')
@@ -137,7 +138,7 @@ const eagerParts = (modules) => ({
         imports.push(`import * as ${name} from ${part}\n`)
         return `Promise.resolve(${name})`
       })
-      return imports.length === 0 ? undefined : { contents: imports.join('') + withShortNames(source), loader: 'ts' }
+      return imports.length === 0 ? undefined : { contents: imports.join('') + rewrite(source), loader: 'ts' }
     })
   },
 })
@@ -229,7 +230,10 @@ const loadingLater = (parts) => ({
 const loadedLater = loadingLater(laterParts)
 const queuesLater = loadingLater({ 'queues/queues': laterParts['queues/queues'] })
 // The gzip parts stay lazy, because they compute their tables when they load.
-const othersAtOnce = eagerParts(Object.keys(laterParts).filter((module) => !/queues|gzip/.test(module)))
+const othersAtOnce = eagerParts(
+  Object.keys(laterParts).filter((module) => !/queues|gzip/.test(module)),
+  withShortNames,
+)
 
 /**
  * Errors with their table, and the streams' JSON, are the largest modules of both; the client exports them.
@@ -331,7 +335,7 @@ const clientBundles = {
   node: {
     entryPoints: { 'client/index': 'src/client/index.ts' },
     packages: 'external',
-    plugins: [inlinedTables, ownWs],
+    plugins: [inlinedTables, eagerParts(Object.keys(laterParts), (source) => source), ownWs],
     minifySyntax: true,
   },
   ws: {
@@ -414,7 +418,7 @@ const consolePage = {
     errorTableWithout(errorsOfPrograms, remediesNeverInConsole),
     inlinedTables,
     // The first page needs the admin's requests, so loading them on demand would only delay it.
-    eagerParts(['admin-requests']),
+    eagerParts(['admin-requests'], withShortNames),
     withoutTypedTopics,
     withoutBulkSending,
     markPrivateNames,
