@@ -156,7 +156,7 @@ describe('groups on the command line', function () {
     const described = await succeed('group', 'describe', 'stuck')
     expect(described).to.contain(`${topic} partition 0 has stopped at offset 1:\n  TypeError: no such customer\n`)
     const command = /^ +npx --no -- streambus-cli (group reset-offsets .*)$/m.exec(described)![1]!
-    expect(await succeed(...command.split(' '))).to.contain('1 record will be skipped')
+    expect(await succeed(...command.split(' '), '--yes')).to.contain('1 record will be skipped')
     expect(await succeed('consume', topic, '-g', 'stuck', '-q', '--until-end')).to.equal('0:2\n')
   })
 

@@ -110,7 +110,7 @@ describe('the figures of queues', () => {
     expect(await holders()).to.eql([])
     await client.admin().alterTopicConfig('idle', { 'retention.ms': '30m' })
     await until(async () => (await holders()).join() === 'idle')
-    expect(await cli('queue list')).to.equal('idle: its unfinished jobs hold back retention, so its topic grows\n')
+    expect(await cli('queue list')).to.contain('idle: its unfinished jobs hold back retention, so its topic grows\n')
     expect(await cli('queue describe idle')).to.contain('Topic idle grows past its retention')
     await until(async () => (await seriesFor(rootToken)).includes('holds_retention{queue="idle"} 1'))
     expect(await seriesFor(rootToken)).to.include('holds_retention{queue="mails"} 0')

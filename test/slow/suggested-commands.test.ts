@@ -37,7 +37,8 @@ describe('the command line beside programs', () => {
   }
 
   function runSuggested({ remedy }: StreamBusError): Promise<string> {
-    const [, rest] = /: streambus (.*)$/.exec(remedy)!
+    // There is no terminal to answer the question.
+    const rest = /: streambus (.*)$/.exec(remedy)![1].replace('reset-offsets', 'reset-offsets --yes')
     return succeed(
       ...execFileSync('sh', ['-c', `printf '%s\\n' ${rest}`], { encoding: 'utf8' })
         .trimEnd()
