@@ -6,7 +6,16 @@ import * as modules from 'node:module'
 import { isAbsolute } from 'node:path'
 
 /** A bundle for CommonJS has its own place in `__filename`. Its `import.meta.url` is missing or wrong. */
-const place = typeof __filename === 'string' && isAbsolute(__filename) ? __filename : import.meta.url
+function ownPlace(): string {
+  // A check with `typeof` won't do: webpack makes it true even in an ES module, which has no such variable.
+  try {
+    return isAbsolute(__filename) ? __filename : import.meta.url
+  } catch {
+    return import.meta.url
+  }
+}
+
+const place = ownPlace()
 
 /** Throws if the package isn't installed. */
 export function loadPackage(name: string): unknown {
