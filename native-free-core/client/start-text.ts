@@ -10,7 +10,8 @@ export type WrittenStart =
   | number
   | { readonly timestampMs: number }
   | { readonly last: number }
-  | { readonly offsets: Offsets }
+  /** `compacted` is set for a reader that continues, such as one with a resume token. */
+  | { readonly offsets: Offsets; readonly compacted?: Offsets }
 
 export const startsInWords =
   'earliest, latest, an offset (42), the last records (-10), a time (2026-11-23T10:00), a time ago ' +

@@ -24,6 +24,16 @@ import {
 export const latestOffset = -1
 export const earliestOffset = -2
 
+/** What a reader that has no compacted offset presents in its place. See frontend/reads/missed-deletions.ts. */
+export const ReaderHistory = {
+  /** It has read nothing before its offset. */
+  none: -1,
+  /** It may have read all before its offset, at any time. */
+  unknown: -2,
+  /** Likewise, but a group has committed the offset. */
+  committed: -3,
+} as const
+
 /** A received record batch, or the part of it from `firstOffset` on. */
 export interface DeliveredBatch {
   readonly bytes: Uint8Array
@@ -45,6 +55,8 @@ export class Subscription {
   nextOffset: number
   highWatermark = -1
   logStartOffset = -1
+  /** The one that the broker gave, or a ReaderHistory. */
+  compactedOffset: number = ReaderHistory.none
   isActive = false
   /** The offset that the broker resolved "earliest" to. -1 if it wasn't asked to, or had no records yet. */
   private earliestStart = -1

@@ -18,6 +18,7 @@ import {
   earliestOffset,
   latestOffset,
   outOfRangeError,
+  ReaderHistory,
   Subscription,
 } from '#core/client/subscription.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
@@ -25,22 +26,25 @@ import {
   Api,
   type DeliveryPush,
   type ListOffsetsResponse,
+  readReaderState,
   readSubscribeResponse,
   readUnsubscribeResponse,
   type SubscribeResponse,
   type SubscriptionEndPush,
   type TopicInfo,
   writeCreditRequest,
+  writeReaderState,
   writeSubscribeRequest,
   writeUnsubscribeRequest,
 } from '#core/wire/protocol/codecs.generated.js'
+import { readerStateProtocolVersion } from '#core/wire/protocol/protocol-version.js'
 import type { OnUnreadable } from './batch-reader.js'
 import { withCallerStack } from './caller-stack.js'
 import type { Connection, ConnectionUser } from './connection.js'
 import { type BatchTools, ConsumedBatch } from './consumed-batch.js'
 import { loadPart } from './load-part.js'
 import type { CallTimes } from './processing/call-times.js'
-import { type OffsetLookUp, type StartPoint, startOffsets } from './start-point.js'
+import { compactedOffsetOf, type OffsetLookUp, type StartPoint, startOffsets } from './start-point.js'
 import { listOffsetsCall, type Topics, type TopicWatcher, unknownPartition } from './topics.js'
 
 export interface FeedOptions {
@@ -348,6 +352,9 @@ export class ConsumerFeed {
       ...flags,
     }
     part.subscription = this.newSubscription(part, startOffset)
+    part.subscription.compactedOffset = this.driver?.outOfRange
+      ? ReaderHistory.committed
+      : compactedOffsetOf(this.options.from, partition)
     return part
   }
 
@@ -376,17 +383,24 @@ export class ConsumerFeed {
   private subscribe(part: FeedPart): void {
     const { subscription } = part
     part.isAsked = true
-    const request = subscription.request(part.partitionId, this.connection.hello!.maxCreditBytes)
+    const { maxCreditBytes, protocolVersion } = this.connection.hello!
+    const request = subscription.request(part.partitionId, maxCreditBytes)
     const { decode } = this.options
     const filter = this.options.filter ?? (decode ? '' : undefined)
     const write = (writer: ByteWriter) => {
       writeSubscribeRequest(writer, request)
       // SubscribeFiltered and SubscribeDecoded have one extra field.
       if (filter !== undefined) writer.string(filter)
+      if (protocolVersion >= readerStateProtocolVersion) writeReaderState(writer, subscription)
     }
     const api = decode ? Api.SubscribeDecoded : filter === undefined ? Api.Subscribe : Api.SubscribeFiltered
     this.connection.start(api, write, {
-      succeeded: (body) => this.subscribed(part, subscription, readSubscribeResponse(body)),
+      succeeded: (body) => {
+        const response = readSubscribeResponse(body)
+        if (body.remainingBytes > 0) subscription.compactedOffset = readReaderState(body).compactedOffset
+        else subscription.compactedOffset = 0
+        this.subscribed(part, subscription, response)
+      },
       failed: (error) => {
         if (part.subscription !== subscription) return
         part.isAsked = false
@@ -476,11 +490,14 @@ export class ConsumerFeed {
 
   private subscriptionEnded(part: FeedPart, subscription: Subscription, push: SubscriptionEndPush): void {
     subscription.ended()
-    if (!part.isDone) this.refused(part, StreamBusError.fromCode(push.code, push.message))
+    const error = StreamBusError.fromCode(push.code, push.message)
+    // Such an end has no reason. The tick subscribes again, and the refusal of that has one.
+    if (error.name !== 'OFFSET_OUT_OF_RANGE' || push.logStartOffset >= 0) this.refused(part, error)
   }
 
   private refused(part: FeedPart, error: StreamBusError): void {
     if (this.isClosed || part.isDone) return
+    if (error.reason === 'DELETIONS_MISSED') return this.missedDeletions(part, error)
     if (error.name === 'OFFSET_OUT_OF_RANGE') return this.outOfRange(part, error)
     if (error.name === 'UNKNOWN_TOPIC_ID' || error.name === 'UNKNOWN_TOPIC_OR_PARTITION') {
       return this.lookAgain(part.topic)
@@ -493,6 +510,16 @@ export class ConsumerFeed {
     }
     // The tick, or the next connection, tries again.
     if (!error.retriable) this.fail(error)
+  }
+
+  /** A bare offset may belong to a reader that began a moment ago, and a group must keep running. They read on. */
+  private missedDeletions({ subscription }: FeedPart, error: StreamBusError): void {
+    const isSure = subscription.compactedOffset >= 0
+    const mayFail = this.options.whenOutOfRange === 'fail'
+    if (isSure && mayFail && !this.driver?.outOfRange) return this.fail(error)
+    if (isSure || mayFail) this.options.warn(error)
+    subscription.compactedOffset = ReaderHistory.none
+    this.subscribeAll()
   }
 
   private outOfRange(part: FeedPart, error: StreamBusError): void {
@@ -695,8 +722,9 @@ export class ConsumerFeed {
   /** Redelivers the records from `offset` on, except those that were finished out of order. */
   readAgain(part: FeedPart, offset: number): void {
     if (this.isClosed || part.freed !== undefined) return
-    const { ahead } = part
+    const { ahead, subscription } = part
     void this.seek(part, offset)
+    part.subscription.compactedOffset = subscription.compactedOffset
     part.ahead = ahead
   }
 
@@ -763,7 +791,9 @@ export class ConsumerFeed {
     part.isAsked = false
     part.isSeeking = true
     const seekCount = ++part.seekCount
+    const { compactedOffset } = part.subscription
     part.subscription = this.newSubscription(part, latestOffset)
+    part.subscription.compactedOffset = compactedOffsetOf(to, part.partition)
     try {
       const lookUp: OffsetLookUp = (_, timestampMs) => this.lookUp(part.partitionId, timestampMs)
       const offset = (await startOffsets(to, [part.partition], lookUp, part.topicId)).get(part.partition)!
@@ -776,6 +806,7 @@ export class ConsumerFeed {
       if (seekCount !== part.seekCount) return
       // The seek failed, so continue from the previous position.
       part.subscription.nextOffset = part.position < 0 ? earliestOffset : part.position
+      part.subscription.compactedOffset = compactedOffset
       throw error
     } finally {
       if (seekCount === part.seekCount) {

@@ -45,6 +45,7 @@ export interface ConsumerOptions extends GroupOptions {
   /**
    * What to do if the offset is not in the topic, for example because its record was deleted. Default `fail`. With a
    * `group` or `name`, the consumer always continues with the next available record, and `onWarning` reports it.
+   * `fail` also ends a consumer that has missed deletions of a compacted topic; with the others it reads on.
    */
   readonly whenOutOfRange?: 'fail' | 'earliest' | 'latest' | undefined
   /**

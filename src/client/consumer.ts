@@ -381,7 +381,8 @@ export class Consumer implements AsyncIterable<ConsumedBatch> {
     const parts = this.feed.partsOf(topic)
     // Resuming from a token reads any partition that it lacks from the first record.
     if (parts.some((part) => finishedOffset(part) < 0 && !part.isAdded)) return undefined
-    return parts[0] && resumeTokenOf(parts[0].topicId, this.positions(topic))
+    const compacted = Object.fromEntries(parts.map((part) => [part.partition, part.subscription.compactedOffset]))
+    return parts[0] && resumeTokenOf(parts[0].topicId, this.positions(topic), compacted)
   }
 
   /**

@@ -32,7 +32,7 @@ export interface LiveMapOptions<Key, Value> extends CallOptions {
   readonly onDecodeError?: ((error: StreamBusError) => 'skip' | 'fail') | undefined
 }
 
-/** A Map that follows a topic. */
+/** A Map that follows a topic. After an absence so long that it has missed changes, it loads the topic again. */
 export interface LiveMap<Key, Value> extends ReadonlyMap<Key, Value> {
   /** Resolves when the map or its client is closed. Rejects if the map can no longer follow the topic. */
   readonly closed: Promise<void>

@@ -3,9 +3,9 @@
  * Runs on: clients, browsers. Touches: the clock, for times ago; asks the broker through the function it is given.
  */
 import { lastOffsets, type OffsetLookUp, specialTimestamps } from '#core/client/last-offsets.js'
-import { offsetsOfToken } from '#core/client/resume-token.js'
+import { compactedOfToken, offsetsOfToken } from '#core/client/resume-token.js'
 import { millisecondsAgo } from '#core/client/start-text.js'
-import { earliestOffset, latestOffset } from '#core/client/subscription.js'
+import { earliestOffset, latestOffset, ReaderHistory } from '#core/client/subscription.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 
 export { millisecondsAgo, type OffsetLookUp, specialTimestamps }
@@ -97,6 +97,13 @@ function notUnderstood(from: unknown): StreamBusError {
       "Give 'earliest', 'latest', an offset, a Date, { timestampMs }, a time ago such as '-5m' (ms, s, m, h, d, w), " +
       '{ last: n } or { offsets: { 0: n } }.',
   })
+}
+
+/** Returns what a reader that begins at `from` presents as its compacted offset. */
+export function compactedOffsetOf(from: StartPoint, partition: number): number {
+  const point = checkStartPoint(from)
+  if (point.kind === 'token') return compactedOfToken(point.token)[partition] ?? 0
+  return point.kind === 'offset' && point.offset(partition) > 0 ? ReaderHistory.unknown : ReaderHistory.none
 }
 
 /** The offset to begin at for each of `partitions`; it may be -1 (latest) or -2 (earliest). Throws USAGE. */

@@ -342,6 +342,8 @@ export class FakeShard {
     view.setFloat64(at + DescribeReply.lastStableOffsetAt, partition?.end ?? -1, true)
     view.setFloat64(at + DescribeReply.sizeBytesAt, 0, true)
     view.setUint32(at + DescribeReply.segmentCountAt, 1, true)
+    view.setFloat64(at + DescribeReply.removedOffsetAt, 0, true)
+    view.setFloat64(at + DescribeReply.compactedOffsetAt, 0, true)
     this.replies.publish()
   }
 }

@@ -243,6 +243,7 @@ export class Partition {
     else if (!this.place(batch, origin)) return noJournalSpace
     this.replica.append(batch)
     this.noteAppended(batch, origin)
+    this.noteGap(batch, baseOffset)
     const answer = this.withTime(completion, batch.maxTimestamp)
     if (answer !== undefined) this.awaitAgreement(answer, requestId, baseOffset)
     return 0
@@ -436,6 +437,13 @@ export class Partition {
     if (enteredMs > 0) metrics.taken(enteredMs)
   }
 
+  /** A standby is left out. It gets a gap for every transaction, and is copied again if it misses a tombstone. */
+  private noteGap({ view, at, recordCount: offsetCount }: IncomingBatch, baseOffset: number): void {
+    if (!this.config.isCompacted || this.config.access === 'standby') return
+    if (view.getInt32(at + BatchLayout.recordCountAt) < offsetCount)
+      this.log.compaction.noteGap(baseOffset + offsetCount)
+  }
+
   private joinCommit(): void {
     if (this.isInCommit) return
     this.isInCommit = true
@@ -566,6 +574,7 @@ export class Partition {
     const baseOffset = batchBaseOffset(batch.view, batch.at)
     if (baseOffset >= this.logEndOffset) this.noteAppended(batch, Origin.replication)
     if (!this.replica.agree(batch, baseOffset)) return
+    this.noteGap(batch, baseOffset)
     const { recordCount, lengthBytes, maxTimestamp } = batch
     this.extents.push(baseOffset, recordCount, position, lengthBytes, maxTimestamp, this.ring.floorPosition)
     this.shard.board.note(this)

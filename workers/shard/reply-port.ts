@@ -10,6 +10,7 @@ import { assert } from '#core/base/errors/assert.js'
 import type { RingPair } from '#core/threads/mailbox/control.js'
 import type { ProducerFacts } from '#core/storage/log/producer-state.js'
 import type { AbortedRange, AbortedWindow } from '#core/storage/transactions/aborted.js'
+import { type CompactionCheckpoint, neverCompacted } from '../shared/segmented-log/compaction-checkpoint.js'
 import {
   abortedBytes,
   CoordinateReply,
@@ -311,6 +312,11 @@ export class ReplyPort {
     this.view.setFloat64(at + DescribeReply.sizeBytesAt, state?.sizeBytes ?? 0, true)
     this.view.setUint32(at + DescribeReply.segmentCountAt, state?.log.segmentCount ?? 0, true)
     this.view.setFloat64(at + DescribeReply.lastStableOffsetAt, state?.lastStableOffset ?? -1, true)
+    const { removedOffset, uniqueOffset } = state?.log.compaction.checkpoint ?? neverCompacted
+    // A log that has lost its end must not refuse the readers who are at its new end.
+    const removed = Math.min(removedOffset, state?.lastStableOffset ?? 0)
+    this.view.setFloat64(at + DescribeReply.removedOffsetAt, removed, true)
+    this.view.setFloat64(at + DescribeReply.compactedOffsetAt, Math.max(removedOffset, uniqueOffset), true)
     this.publish()
   }
 
@@ -329,7 +335,7 @@ interface DescribedPartition {
   readonly highWatermark: number
   readonly lastStableOffset: number
   readonly sizeBytes: number
-  readonly log: { readonly segmentCount: number }
+  readonly log: { readonly segmentCount: number; readonly compaction: { readonly checkpoint: CompactionCheckpoint } }
 }
 
 /** Where a fetch continues in a segment. */

@@ -14,6 +14,8 @@ export type ErrorReason =
   | 'ARCHIVE_KEY_MISSING'
   /** A batch is too large for the broker, whatever the topic allows. */
   | 'BROKER_LIMIT'
+  /** The offset is in the log, but compaction has removed tombstones that the reader needs. */
+  | 'DELETIONS_MISSED'
   /** Like SIGN_IN_POSTPONED, because the token has expired while its provider is down. */
   | 'EXPIRED_IN_OUTAGE'
   /** The archive of a new cluster holds the backups of another one. */

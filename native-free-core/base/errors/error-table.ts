@@ -23,7 +23,7 @@ export const errorTable = {
   UNKNOWN_SERVER_ERROR: row(-1, false, 500, 'The broker failed in a way that has no error code.',
     'Look in the broker\'s log at this time, and report it as a bug.'),
   NONE: row(0, false, 200, 'No error.', 'Nothing to do.'),
-  OFFSET_OUT_OF_RANGE: row(1, false, 416, 'The offset is below the log start offset or above the high watermark.',
+  OFFSET_OUT_OF_RANGE: row(1, false, 416, 'The offset is outside the log, or tombstones after it have expired.',
     'Continue from the earliest offset, the latest, or one within the range in the message.'),
   CORRUPT_MESSAGE: row(2, true, 400, 'A record batch failed its CRC check, or its length is wrong.',
     'Send the batch again. If the error comes back, the program that builds the batches has a bug.'),

@@ -5,11 +5,15 @@
  */
 import { rowOf } from '../auth/authorize.js'
 import type { JsonRules } from '../requests/json-rules.js'
-import { messages } from './messages.generated.js'
+import { checkedSubscribe, checkedSubscribeDecoded, checkedSubscribeFiltered } from './checked-subscribe.js'
+import { messages as plainMessages } from './messages.generated.js'
 import type { Message, Operation } from './operation.js'
 
 const isOperation = (message: Message): message is Operation => 'run' in message
 const opOf = ({ name }: Message): string => name[0]!.toLowerCase() + name.slice(1)
+
+const checked: readonly Message[] = [checkedSubscribe, checkedSubscribeFiltered, checkedSubscribeDecoded]
+const messages = plainMessages.map((message) => checked.find(({ name }) => name === message.name) ?? message)
 
 const operations = messages.filter(isOperation)
 

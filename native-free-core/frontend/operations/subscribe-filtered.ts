@@ -10,7 +10,7 @@ import { senderOf } from '../auth/principal.js'
 import type { Operation } from './operation.js'
 import { addSubscription, subscribe, type Subscribed, type SubscribeRequest } from './subscribe.js'
 
-interface FilteredRequest extends SubscribeRequest {
+export interface FilteredRequest extends SubscribeRequest {
   readonly filter: string
   readonly decode?: boolean | undefined
 }

@@ -102,7 +102,7 @@ export const addPartitions: Operation<codecs.AddPartitionsRequest, Nothing> = {
 }
 
 type Describe = Operation<codecs.DescribeTopicRequest, codecs.DescribeTopicResponse>
-type State = Omit<PartitionState, 'lastStableOffset'>
+type State = Pick<PartitionState, 'logStartOffset' | 'highWatermark' | 'sizeBytes' | 'segmentCount'>
 
 const unknown: State = { logStartOffset: -1, highWatermark: -1, sizeBytes: -1, segmentCount: -1 }
 

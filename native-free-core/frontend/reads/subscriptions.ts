@@ -93,6 +93,8 @@ export class Subscription implements FetchSink {
   readonly isAutomatic: boolean
   readonly label: SubscriptionLabel | undefined
   readonly source: SubscriptionSource | undefined
+  /** Runs after each pause. Resolves with 0 if the subscription may go on at that offset, or with an error's code. */
+  recheck: ((offset: number) => Promise<number>) | undefined
   nextOffset: number
   creditBytes: number
   /** The most credit that it has had at one time. */
@@ -281,6 +283,9 @@ export class Subscriptions {
   advance(subscription: Subscription): void {
     const { state } = subscription
     if (state === 'ended' || state === 'tail' || state === 'behind') return
+    if (state === 'blocked' && subscription.recheck !== undefined && subscription.mayReceive) {
+      return void this.advanceAfterRecheck(subscription)
+    }
     if (subscription.source !== undefined) return subscription.source.advance(subscription)
     if (!subscription.mayReceive) return this.block(subscription)
     const { audience } = subscription
@@ -289,6 +294,17 @@ export class Subscriptions {
     if (feed === undefined) this.startFeed(feeds, subscription)
     else if (subscription.nextOffset >= feed.offset) this.join(feed, subscription)
     else this.catchUp(subscription)
+  }
+
+  private async advanceAfterRecheck(subscription: Subscription): Promise<void> {
+    subscription.state = 'behind'
+    const code = await subscription.recheck!(subscription.nextOffset)
+    // It may have ended meanwhile.
+    if (subscription.state !== 'behind') return
+    subscription.state = 'idle'
+    if (code === 0) this.advance(subscription)
+    else this.end(subscription, code, -1)
+    this.kick()
   }
 
   block(subscription: Subscription): void {
@@ -483,7 +499,7 @@ function commonAccountOf(subscriptions: readonly Subscription[]): Account {
 function findBatches(block: Block, ends: number[], lastOffsets: number[]): void {
   ends.length = 0
   lastOffsets.length = 0
-  for (let at = block.start; at < block.end; ) {
+  for (let at = block.start; at < block.end;) {
     lastOffsets.push(batchLastOffset(block.view, at))
     at += batchSizeBytes(block.view, at)
     ends.push(at)

@@ -28,6 +28,10 @@ export interface PartitionState {
   readonly lastStableOffset: number
   readonly sizeBytes: number
   readonly segmentCount: number
+  /** Tombstones below it may be gone. */
+  readonly removedOffset: number
+  /** The tombstones below it have no values left to delete. */
+  readonly compactedOffset: number
 }
 
 interface ShardQueryContext {
@@ -42,10 +46,20 @@ interface ShardQueryErrors {
   throttled(key: string, limit: number): StreamBusError
 }
 
-/** A broker of 0.8 answers without it, and has no transactions. */
-function stableOffsetIn(view: DataView, at: number): number {
-  const { lastStableOffsetAt, highWatermarkAt, sizeBytes } = DescribeReply
-  return view.getFloat64(at + (view.byteLength < sizeBytes ? highWatermarkAt : lastStableOffsetAt), true)
+/** A broker of 0.8 answers without the stable offset, and one of 0.26 without the offsets of compaction. */
+function stateIn(view: DataView, at: number): PartitionState {
+  const numberAt = (fieldAt: number): number | undefined =>
+    at + fieldAt < view.byteLength ? view.getFloat64(at + fieldAt, true) : undefined
+  const highWatermark = numberAt(DescribeReply.highWatermarkAt)!
+  return {
+    logStartOffset: numberAt(DescribeReply.logStartOffsetAt)!,
+    highWatermark,
+    lastStableOffset: numberAt(DescribeReply.lastStableOffsetAt) ?? highWatermark,
+    sizeBytes: numberAt(DescribeReply.sizeBytesAt)!,
+    segmentCount: view.getUint32(at + DescribeReply.segmentCountAt, true),
+    removedOffset: numberAt(DescribeReply.removedOffsetAt) ?? 0,
+    compactedOffset: numberAt(DescribeReply.compactedOffsetAt) ?? 0,
+  }
 }
 
 /** A broker of 0.9 doesn't say whether its answer is rough. */
@@ -75,20 +89,7 @@ export class ShardQueries {
   }
 
   describe(partitionId: number): Promise<PartitionState> {
-    return this.ask(
-      RequestType.describe,
-      partitionId,
-      8,
-      DescribeReply.sizeBytes,
-      () => undefined,
-      (view, at) => ({
-        logStartOffset: view.getFloat64(at + DescribeReply.logStartOffsetAt, true),
-        highWatermark: view.getFloat64(at + DescribeReply.highWatermarkAt, true),
-        lastStableOffset: stableOffsetIn(view, at),
-        sizeBytes: view.getFloat64(at + DescribeReply.sizeBytesAt, true),
-        segmentCount: view.getUint32(at + DescribeReply.segmentCountAt, true),
-      }),
-    )
+    return this.ask(RequestType.describe, partitionId, 8, DescribeReply.sizeBytes, () => undefined, stateIn)
   }
 
   /** For offset-for-time.ts. A `fromOffset` above 0 needs feature level 4. Undefined: wait for the archive. */

@@ -255,7 +255,9 @@ export const DescribeReply = {
   sizeBytesAt: 24,
   segmentCountAt: 32,
   lastStableOffsetAt: 40,
-  sizeBytes: 48,
+  removedOffsetAt: 48,
+  compactedOffsetAt: 56,
+  sizeBytes: 64,
 } as const
 
 /**

@@ -93,6 +93,22 @@ export function readProduceRefusal(reader: ByteReader): ProduceRefusal {
   }
 }
 
+/** Struct ReaderState. */
+export interface ReaderState {
+  /** In a response, the number to present when you subscribe again. In a request, that number, or else -1: you have read nothing before your offset; -2: you may have; -3: a group committed it. */
+  readonly compactedOffset: number
+}
+
+export function writeReaderState(writer: ByteWriter, value: ReaderState): void {
+  writer.i64(value.compactedOffset)
+}
+
+export function readReaderState(reader: ByteReader): ReaderState {
+  return {
+    compactedOffset: reader.i64(),
+  }
+}
+
 /** Struct ConfigEntry. */
 export interface ConfigEntry {
   /** The configuration key. */
@@ -1885,7 +1901,7 @@ export function readListOffsetsResponse(reader: ByteReader): ListOffsetsResponse
   }
 }
 
-/** Starts sending a partition's record batches from an offset, within the credit. */
+/** Starts sending a partition's record batches from an offset, within the credit. From protocol version 7 on, a ReaderState may follow the request, and then its response. */
 export interface SubscribeRequest {
   /** Any number that no other subscription of this connection has. */
   readonly subscriptionId: number

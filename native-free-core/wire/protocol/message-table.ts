@@ -149,6 +149,11 @@ export const structRows: Readonly<Record<string, readonly FieldRow[]>> = {
       + 'Otherwise -1.'),
     field('records', 'RecordError[]', 'The records that caused the refusal, in ascending order.'),
   ],
+  ReaderState: [
+    field('compactedOffset', 'i64', 'In a response, the number to present when you subscribe again. In a request, '
+      + 'that number, or else -1: you have read nothing before your offset; -2: you may have; '
+      + '-3: a group committed it.'),
+  ],
   ConfigEntry: [
     field('name', 'string', 'The configuration key.'),
     field('value', 'string', 'The value as text.'),
@@ -616,7 +621,8 @@ export const messageRows: Readonly<Record<string, MessageRow>> = {
   },
   Subscribe: {
     api: 12, kind: 'request', since: 1, operation: 'read', resource: 'topic',
-    about: 'Starts sending a partition\'s record batches from an offset, within the credit.',
+    about: 'Starts sending a partition\'s record batches from an offset, within the credit. '
+      + 'From protocol version 7 on, a ReaderState may follow the request, and then its response.',
     fields: [
       field('subscriptionId', 'u32', 'Any number that no other subscription of this connection has.'),
       partition,

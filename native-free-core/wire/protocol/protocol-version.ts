@@ -8,6 +8,9 @@ export const protocolVersion = 7
 /** From this version on, a broker knows CountRecords and PreviewTopicConfig, and says whether its counts are exact. */
 export const countProtocolVersion = 7
 
+/** From this version on, a request to subscribe may go on with a ReaderState. */
+export const readerStateProtocolVersion = 7
+
 /** From this version on, a broker knows KeepDeadLetters. */
 export const keptLettersProtocolVersion = 7
 

@@ -51,7 +51,7 @@ impl Start {
 
     pub(crate) fn into_proto(self) -> proto::Start {
         let kind = match self {
-            Self::Offsets(next) => start::Kind::Offsets(proto::Offsets { topic_id: String::new(), next }),
+            Self::Offsets(next) => start::Kind::Offsets(proto::Offsets { next, ..Default::default() }),
             other => start::Kind::From(other.into_text()),
         };
         proto::Start { kind: Some(kind) }

@@ -214,7 +214,8 @@ export class BinarySession extends Session {
     const body = this.out.begin(apiNumber, MessageFlag.response | MessageFlag.error, correlationId)
     const { OpenQueue, RedriveJobs, DeleteGroup } = codecs.Api
     const mayBeQueue = (apiNumber >= OpenQueue && apiNumber <= RedriveJobs) || apiNumber === DeleteGroup
-    this.writeError(body, StreamBusError.from(error), mayBeQueue)
+    const failure = StreamBusError.from(error)
+    this.writeError(body, failure, mayBeQueue || failure.reason === 'DELETIONS_MISSED')
     this.out.end()
     this.context.metrics.answered(kindOf(apiNumber), performance.now() - startedMs, true)
     this.context.router.flushLater(this)

@@ -43,14 +43,20 @@ export class CompactionPass {
   private hasRefused = false
 
   constructor(shard: Shard, goal: PassGoal, say: (message: ToCompaction) => void) {
-    const { partition, endOffset } = goal
+    const { partition, endOffset, tombstoneLimit } = goal
     const { compaction } = partition.log
     this.shard = shard
     this.goal = goal
     this.say = say
     this.config = partition.config
     this.position = shard.journal.committedPosition
-    compaction.store({ ...compaction.checkpoint, wantedOffset: endOffset })
+    const { tombstoneOffset, removedOffset } = compaction.checkpoint
+    const removesTombstones = tombstoneOffset >= 0 && tombstoneOffset < tombstoneLimit
+    compaction.store({
+      ...compaction.checkpoint,
+      wantedOffset: endOffset,
+      removedOffset: Math.max(removedOffset, removesTombstones ? tombstoneLimit : 0),
+    })
     shard.settler.settleUpTo(this.position)
     this.round = shard.settler.syncSoon(partition)
   }

@@ -68,14 +68,14 @@ export class Compactor {
       const partition = partitions[this.nextMaintenanceIndex++ % partitions.length]!
       const { log, config } = partition
       const checkpoint = withMilestone(log.compaction.checkpoint, config.deleteRetentionMs, this.checkedMs)
-      const hasMilestone = checkpoint !== log.compaction.checkpoint
+      const isToStore = checkpoint !== log.compaction.checkpoint || log.compaction.isUnstored
       // Otherwise each check would add a small segment that no pass can take yet.
       const isFree = this.pass?.goal.partition !== partition && !this.isPaused(partition)
       const isToSeal =
         isFree && (needsSealing(partition, this.checkedMs) || this.isWorthRescuing(partition, log.endPosition))
       if (needsSettling(partition, this.checkedMs)) settler.settleUpTo(journal.committedPosition)
-      else if (!hasMilestone && !isToSeal) continue
-      if (hasMilestone) log.compaction.store(checkpoint)
+      else if (!isToStore && !isToSeal) continue
+      if (isToStore) log.compaction.store(checkpoint)
       if (isToSeal) log.roll(this.checkedMs)
       settler.syncSoon(partition)
       changes++

@@ -4,6 +4,7 @@
  * Runs on: shards. Touches: the bytes it is given. Big-endian.
  *
  *   crc u32 | format u8 | clean i64 | wanted i64 | unique i64 | tombstone i64 | count u32 | (offset i64, time i64)...
+ *   | removed i64, which 0.26 and earlier don't write
  */
 import { ByteReader } from '#core/base/bytes/byte-reader.js'
 import { ByteWriter } from '#core/base/bytes/byte-writer.js'
@@ -26,6 +27,8 @@ export interface CompactionCheckpoint {
   readonly tombstoneOffset: number
   /** By ascending offset. */
   readonly milestones: readonly Milestone[]
+  /** Tombstones below it may be gone. It is stored before any of them is removed. */
+  readonly removedOffset: number
 }
 
 export const neverCompacted: CompactionCheckpoint = {
@@ -34,6 +37,7 @@ export const neverCompacted: CompactionCheckpoint = {
   uniqueOffset: 0,
   tombstoneOffset: -1,
   milestones: [],
+  removedOffset: 0,
 }
 
 const format = 1
@@ -67,25 +71,29 @@ export function encodeCheckpoint(checkpoint: CompactionCheckpoint): Uint8Array {
     writer.i64(offset)
     writer.i64(timeMs)
   }
+  writer.i64(checkpoint.removedOffset)
   const bytes = writer.written().slice()
   new DataView(bytes.buffer).setUint32(0, crc32cOf(bytes, crcBytes))
   return bytes
 }
 
-/** Returns `neverCompacted` for a checkpoint that is damaged or has another format. */
-export function decodeCheckpoint(bytes: Uint8Array): CompactionCheckpoint {
+/** Returns undefined for a checkpoint that is damaged or has another format. */
+export function decodeCheckpoint(bytes: Uint8Array): CompactionCheckpoint | undefined {
   try {
     const reader = new ByteReader(bytes)
-    if (reader.u32() !== crc32cOf(bytes, crcBytes) >>> 0 || reader.u8() !== format) return neverCompacted
-    return {
+    if (reader.u32() !== crc32cOf(bytes, crcBytes) >>> 0 || reader.u8() !== format) return undefined
+    const fields = {
       cleanOffset: reader.i64(),
       wantedOffset: reader.i64(),
       uniqueOffset: reader.i64(),
       tombstoneOffset: reader.i64(),
       milestones: Array.from({ length: reader.count() }, () => ({ offset: reader.i64(), timeMs: reader.i64() })),
     }
+    // No tombstone expires above the last milestone.
+    const removedOffset = reader.remainingBytes > 0 ? reader.i64() : (fields.milestones.at(-1)?.offset ?? 0)
+    return { ...fields, removedOffset }
   } catch (error) {
-    if (StreamBusError.is(error)) return neverCompacted
+    if (StreamBusError.is(error)) return undefined
     throw error
   }
 }

@@ -21,6 +21,8 @@ export class LogCompaction {
   checkpoint = neverCompacted
   /** True if the folder has a checkpoint, which is written before the first record is removed. */
   hasBegun: boolean
+  /** True if the checkpoint has changed since it was last stored. */
+  isUnstored = false
   /** True while a job reads the segments, so that none is deleted. */
   isRunning = false
   isSwapping = false
@@ -38,7 +40,8 @@ export class LogCompaction {
     this.hasBegun = disk.exists(`${folder}/${checkpointName}`)
     if (!this.hasBegun) return
     const found = decodeCheckpoint(readWhole(disk, `${folder}/${checkpointName}`))
-    if (found.cleanOffset <= list.endOffset) this.checkpoint = found
+    const isUsable = found !== undefined && found.cleanOffset <= list.endOffset
+    this.checkpoint = isUsable ? found : { ...neverCompacted, removedOffset: list.endOffset }
   }
 
   /** The last one is the active one. */
@@ -54,7 +57,15 @@ export class LogCompaction {
 
   store(checkpoint: CompactionCheckpoint): void {
     this.checkpoint = checkpoint
+    this.isUnstored = false
     this.files.replace(checkpointName, encodeCheckpoint(checkpoint), () => (this.hasBegun = true))
+  }
+
+  /** Call it for a copied batch that lacks records, because its source may have removed tombstones there. */
+  noteGap(endOffset: number): void {
+    if (endOffset <= this.checkpoint.removedOffset) return
+    this.checkpoint = { ...this.checkpoint, removedOffset: endOffset }
+    this.isUnstored = true
   }
 
   /** Whether a restart can do without the batches below `endOffset`. If not, do the sync work and ask again. */

@@ -3,7 +3,8 @@
  * Runs on: main. Touches: the call's answer and subscriptions.
  */
 import { encodeUtf8, textOfUtf8 } from '#core/base/bytes/utf8.js'
-import { type Offsets, offsetsOfToken, resumeTokenOf } from '#core/client/resume-token.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import type { Offsets } from '#core/client/resume-token.js'
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import type { ReadEncoding } from '../../requests/json-rules.js'
 import { withKeys } from '../../operations/keys.js'
@@ -15,7 +16,14 @@ import { type ListedKey, type ListPartition, type ListPlace, listTopicKeys } fro
 import type { TopicImage } from '#core/cluster/metadata/metadata-image.js'
 import type { Call } from '../call.js'
 import { invalid, shown } from '../../validation/problem.js'
-import { offsetsOf, partitionsOf, type Place, placesOf } from '../records/partition-ranges.js'
+import {
+  compactedOffsetsOf,
+  offsetsOf,
+  partitionsOf,
+  type Place,
+  placesOf,
+  startOfToken,
+} from '../records/partition-ranges.js'
 import { readDefaults } from '../records/read-records.js'
 import { TopicTail } from '../records/topic-tail.js'
 import { requestEnded } from '../request-body.js'
@@ -66,26 +74,32 @@ export class KeyListing {
     const { prefix, decode, encoding = readDefaults.encoding } = this.fields
     if (this.hasStreams) throw invalid(`a list of streams can't be live; follow /v1/topics/${topic.name}/records`)
     const ends = await placesOf(call, topic, this.partitions, 'latest')
-    const resumed = this.resumedOffsets(ends)
+    const resumed = await this.resumedStart(ends)
     for (const { partition, endOffset } of ends) this.endOffsets.set(partition, endOffset)
     const answer = resumed === undefined ? await this.sendSnapshot(form, offsetsOf(ends)) : new LiveAnswer(call, form)
     const filter = prefix ? `key.startsWith(${JSON.stringify(prefix)})` : decode ? '' : undefined
     const tail = new TopicTail(call, topic, { filter, decode, encoding })
     try {
-      await this.sendChanges(answer, await tail.open(resumed ?? offsetsOf(ends)))
+      await this.sendChanges(answer, await tail.open(resumed?.offsets ?? offsetsOf(ends), resumed?.compacted ?? {}))
     } finally {
       tail.close()
     }
   }
 
-  /** Returns undefined if the reader needs a snapshot, because it is new or its offsets are no longer in the log. */
-  private resumedOffsets(ends: readonly Place[]): Offsets | undefined {
+  /** Returns undefined if the reader needs a snapshot, because it is new or has missed records or deletions. */
+  private async resumedStart(ends: readonly Place[]): Promise<{ offsets: Offsets; compacted: Offsets } | undefined> {
     const token = this.call.header('last-event-id') || this.fields.after
     if (!token) return undefined
-    const offsets = offsetsOfToken(token, this.topic.topicId)
-    const places = ends.map((place) => ({ ...place, offset: offsets[place.partition] ?? -1 }))
+    const resumed = startOfToken(this.topic, token)
+    const places = ends.map((place) => ({ ...place, offset: resumed.offsets[place.partition] ?? -1 }))
     const isInLog = places.every(({ offset, startOffset, endOffset }) => offset >= startOffset && offset <= endOffset)
-    return isInLog ? offsetsOf(places) : undefined
+    if (!isInLog) return undefined
+    try {
+      return { offsets: offsetsOf(places), compacted: await compactedOffsetsOf(this.call, this.topic, places, resumed) }
+    } catch (error) {
+      if (StreamBusError.is(error) && error.reason === 'DELETIONS_MISSED') return undefined
+      throw error
+    }
   }
 
   /** Omits the keys that have changed since `ends`, because the tail delivers them. */
@@ -103,16 +117,15 @@ export class KeyListing {
   }
 
   private async sendChanges(answer: LiveAnswer, tail: TopicTail): Promise<void> {
-    const token = (): string => resumeTokenOf(this.topic.topicId, tail.offsets)
     const sendNext = async (): Promise<void> => {
       const records = await tail.next(fixedLimits.keyPageRecords)
       await answer.many(
         records.flatMap(({ text }) => (withoutKey.test(text) ? [] : text)),
-        token(),
+        tail.token,
       )
     }
     for (const [partition, endOffset] of this.endOffsets) while (tail.offsets[partition]! < endOffset) await sendNext()
-    await answer.signal('ready', token())
+    await answer.signal('ready', tail.token)
     while (!this.call.isClosed) await sendNext()
   }
 

@@ -2,7 +2,6 @@
  * Sends a tail for as long as the request lasts, as server-sent events or as lines of JSON.
  * Runs on: front-end threads. Touches: the call's answer.
  */
-import { resumeTokenOf } from '#core/client/resume-token.js'
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import type { Call, Framing } from '../call.js'
 import type { RecordText } from '../record-formats.js'
@@ -30,8 +29,7 @@ export async function sendLive(call: Call, tail: TopicTail, form: 'sse' | 'body'
     call.setDeadline(growthIntervalMs, lookForGrowth)
   }
   if (partition === undefined) lookForGrowth()
-  const eventOf = (records: readonly RecordText[]): string =>
-    `id: ${resumeTokenOf(tail.topic.topicId, tail.offsets)}\ndata: ${arrayOf(records)}\n\n`
+  const eventOf = (records: readonly RecordText[]): string => `id: ${tail.token}\ndata: ${arrayOf(records)}\n\n`
   try {
     if (form === 'sse') {
       beginSse(call)

@@ -3,9 +3,12 @@
  * Runs on: front-end threads. Touches: the shards through FrontEndServices.
  */
 import { lastOffsets, specialTimestamps } from '#core/client/last-offsets.js'
-import { isResumeToken, offsetsOfToken } from '#core/client/resume-token.js'
+import { compactedOfToken, isResumeToken, type Offsets, offsetsOfToken } from '#core/client/resume-token.js'
 import { startOfText, startsInWords, type WrittenStart } from '#core/client/start-text.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { isCompacted } from '#core/base/config/topic-config.js'
+import { ReaderHistory } from '#core/client/subscription.js'
+import { checkDeletions } from '../../reads/missed-deletions.js'
 import { offsetForTime } from '../../reads/offset-for-time.js'
 import type { TopicImage } from '#core/cluster/metadata/metadata-image.js'
 import type { Call } from '../call.js'
@@ -40,11 +43,35 @@ export function partitionsOf(call: Call, topic: TopicImage, text: string | undef
 
 /** `name` is the field that the text came in. A time without a zone is in UTC. */
 export function readStart(call: Call, topic: TopicImage, name: string, text: string): WrittenStart {
-  if (isResumeToken(text)) return { offsets: offsetsOfToken(text, topic.topicId) }
+  if (isResumeToken(text)) return startOfToken(topic, text)
   const zoned = text.replace(/^\d{4}-\d\d-\d\d$/, '$&T00:00').replace(/^\d{4}-\d\d-\d\d[T ][\d:.]+$/, '$&Z')
   const start = startOfText(zoned, call.services.context.loop.timeMs())
   if (start !== undefined) return start
   throw invalid(`${name} is ${shown(text)}; expected a resume token, ${startsInWords}`)
+}
+
+export function startOfToken({ topicId }: TopicImage, token: string): { offsets: Offsets; compacted: Offsets } {
+  return { offsets: offsetsOfToken(token, topicId), compacted: compactedOfToken(token) }
+}
+
+/**
+ * Returns the compacted offsets that a reader at `places` must keep. Throws OFFSET_OUT_OF_RANGE if `start` continues
+ * an earlier read, and has missed deletions.
+ */
+export async function compactedOffsetsOf(
+  call: Call,
+  topic: TopicImage,
+  places: readonly Place[],
+  start?: WrittenStart,
+): Promise<Offsets> {
+  if (!isCompacted(topic.configs)) return {}
+  const known = typeof start === 'object' && 'offsets' in start ? start.compacted : undefined
+  const entries = await eachOf(places, async ({ partition, offset }) => {
+    const state = await call.services.questions.of(call).describe(topic.partitions[partition]!.partitionId)
+    const compactedOffset = known === undefined ? ReaderHistory.none : (known[partition] ?? 0)
+    return [partition, checkDeletions(topic, state, { partition, offset, compactedOffset })] as const
+  })
+  return Object.fromEntries(entries)
 }
 
 /** Throws OFFSET_OUT_OF_RANGE beyond the end. An offset that was given may lie before the start. */

@@ -2,7 +2,7 @@
  * Answers a read of a topic: with a page, after a long poll, or live.
  * Runs on: front-end threads. Touches: the call's answer.
  */
-import { type Offsets, offsetsOfToken, resumeTokenOf } from '#core/client/resume-token.js'
+import { type Offsets, resumeTokenOf } from '#core/client/resume-token.js'
 import type { WrittenStart } from '#core/client/start-text.js'
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import type { ReadEncoding } from '../../requests/json-rules.js'
@@ -11,7 +11,16 @@ import type { Call } from '../call.js'
 import { invalid } from '../../validation/problem.js'
 import type { RecordText } from '../record-formats.js'
 import { arrayOf, sendLive } from './live-answer.js'
-import { offsetsOf, outOfRange, partitionsOf, type Place, placesOf, readStart } from './partition-ranges.js'
+import {
+  compactedOffsetsOf,
+  offsetsOf,
+  outOfRange,
+  partitionsOf,
+  type Place,
+  placesOf,
+  readStart,
+  startOfToken,
+} from './partition-ranges.js'
 import { type PageRequest, readPage } from './record-page.js'
 import { TopicTail } from './topic-tail.js'
 
@@ -42,16 +51,20 @@ export async function readRecords(call: Call, fields: ReadFields): Promise<void>
   const topic = call.services.topicNamed(call, call.params['topic']!)
   const direction = fields.before === undefined ? 'forward' : 'backward'
   const request = { topic, direction, limit, filter: filter || (decode ? '' : undefined), decode, encoding } as const
-  const places = await placesOf(call, topic, partitionsOf(call, topic, fields.partition), startOf(call, topic, fields))
+  const partitions = partitionsOf(call, topic, fields.partition)
+  const start = startOf(call, topic, fields)
+  const places = await placesOf(call, topic, partitions, start)
   // Records have expired that this reader hasn't seen, and it must know.
   const overtaken = places.find(({ offset, startOffset }) => offset < startOffset)
   if (overtaken !== undefined && direction === 'forward') throw outOfRange(topic, overtaken)
+  const compacted = await compactedOffsetsOf(call, topic, places, direction === 'forward' ? start : undefined)
   if (live === 'sse' || live === 'body') {
-    return sendLive(call, await new TopicTail(call, topic, request).open(offsetsOf(places)), live, fields.partition)
+    const tail = await new TopicTail(call, topic, request).open(offsetsOf(places), compacted)
+    return sendLive(call, tail, live, fields.partition)
   }
   const found = await find(call, request, places)
   const mustWait = live === 'long-poll' && found.isUpToDate && found.records.length === 0
-  sendPage(call, request, places, mustWait ? await waitForMore(call, request, found, waitMs) : found)
+  sendPage(call, request, places, mustWait ? await waitForMore(call, request, found, waitMs) : found, compacted)
 }
 
 function startOf(call: Call, topic: TopicImage, { from, after, before, live }: ReadFields): WrittenStart {
@@ -61,7 +74,7 @@ function startOf(call: Call, topic: TopicImage, { from, after, before, live }: R
   }
   // EventSource reconnects with the same address, and adds the header.
   const token = call.header('last-event-id') || after
-  if (token) return { offsets: offsetsOfToken(token, topic.topicId) }
+  if (token) return startOfToken(topic, token)
   return readStart(call, topic, 'from', from ?? 'earliest')
 }
 
@@ -98,13 +111,19 @@ async function waitForMore(
   }
 }
 
-function sendPage(call: Call, { topic, filter }: PageRequest, places: readonly Place[], found: Found): void {
-  const next = resumeTokenOf(topic.topicId, found.next)
+function sendPage(
+  call: Call,
+  { topic, filter }: PageRequest,
+  places: readonly Place[],
+  found: Found,
+  compacted: Offsets,
+): void {
+  const next = resumeTokenOf(topic.topicId, found.next, compacted)
   const hasOlder = places.some(({ partition, startOffset }) => found.previous[partition]! > startOffset)
   const scanned = places.reduce((sum, { partition }) => sum + found.next[partition]! - found.previous[partition]!, 0)
   const rest = JSON.stringify({
     next,
-    previous: hasOlder ? resumeTokenOf(topic.topicId, found.previous) : null,
+    previous: hasOlder ? resumeTokenOf(topic.topicId, found.previous, compacted) : null,
     upToDate: found.isUpToDate,
     scanned: filter === undefined ? undefined : scanned,
   })

@@ -2,13 +2,12 @@
  * Follows partitions of a topic for one request, with a subscription each, and returns their records as JSON.
  * Runs on: front-end threads. Touches: the call's subscriptions. A call has one tail at a time.
  */
-import type { Offsets } from '#core/client/resume-token.js'
+import { type Offsets, resumeTokenOf } from '#core/client/resume-token.js'
 import { earliestOffset } from '#core/client/subscription.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { Block } from '#core/base/bytes/block-pool.js'
 import type { ReadEncoding } from '../../requests/json-rules.js'
-import { subscribeFiltered } from '../../operations/subscribe-filtered.js'
-import { subscribe } from '../../operations/subscribe.js'
+import { checkedSubscribe, checkedSubscribeFiltered } from '../../operations/checked-subscribe.js'
 import type { Subscription } from '../../reads/subscriptions.js'
 import type { TopicImage } from '#core/cluster/metadata/metadata-image.js'
 import type { Call } from '../call.js'
@@ -40,6 +39,7 @@ export class TopicTail {
   private readonly options: ReadOptions
   private readonly ends = new Map<number, number>()
   private readonly queue: Delivery[] = []
+  private compacted: Offsets | undefined
   private queuedBytes = 0
   private failure: StreamBusError | undefined
   private wake: (() => void) | undefined
@@ -52,8 +52,12 @@ export class TopicTail {
     call.onClose(() => this.interrupt())
   }
 
-  /** Follows the partitions that have an offset. Call `close` in the end, whatever happens. */
-  async open(offsets: Offsets): Promise<this> {
+  /**
+   * Follows the partitions that have an offset. With `compacted`, the tail fails rather than miss a deletion. Call
+   * `close` in the end, whatever happens.
+   */
+  async open(offsets: Offsets, compacted?: Offsets): Promise<this> {
+    this.compacted = compacted
     const partitions = Object.keys(offsets).map(Number)
     this.refuseTooMany(partitions.length)
     await eachOf(partitions, (partition) => this.follow(partition, offsets[partition]!))
@@ -94,16 +98,22 @@ export class TopicTail {
       subscriptionId: call.newSubscriptionId(),
       partitionId: topic.partitions[partition]!.partitionId,
       offset,
+      compactedOffset: this.compacted && (this.compacted[partition] ?? 0),
       creditBytes: Math.min(queueBytes, call.services.context.config.maxCreditBytes),
       isAutomatic: true,
       label: { topic: topic.name, partition, encoding },
     }
     const subscribed = await (filter === undefined
-      ? subscribe.run(call.services, call, request)
-      : subscribeFiltered.run(call.services, call, { ...request, filter, decode }))
+      ? checkedSubscribe.run(call.services, call, request)
+      : checkedSubscribeFiltered.run(call.services, call, { ...request, filter, decode }))
     this.offsets[partition] = subscribed.offset
     this.ends.set(partition, subscribed.highWatermark)
-    subscribe.answered!(call.services, subscribed)
+    checkedSubscribe.answered!(call.services, subscribed)
+  }
+
+  /** Continues after the records that `next` has returned. */
+  get token(): string {
+    return resumeTokenOf(this.topic.topicId, this.offsets, this.compacted)
   }
 
   get isUpToDate(): boolean {
@@ -123,7 +133,7 @@ export class TopicTail {
     if (call.isClosed) throw requestEnded()
     if (queue.length === 0 && this.failure !== undefined) throw this.failure
     const records: RecordText[] = []
-    for (let sizeBytes = 0; queue.length > 0 && records.length < limit && sizeBytes < queueBytes; ) {
+    for (let sizeBytes = 0; queue.length > 0 && records.length < limit && sizeBytes < queueBytes;) {
       const { partition, texts } = queue[0]!
       const more = await texts.next(limit - records.length)
       this.offsets[partition] = texts.nextOffset

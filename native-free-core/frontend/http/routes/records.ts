@@ -10,7 +10,14 @@ import type { Call } from '../call.js'
 import { readJson } from '../../validation/fields.js'
 import { invalid } from '../../validation/problem.js'
 import { ndjsonType } from '../records/live-answer.js'
-import { eachOf, offsetsOf, partitionsOf, placesOf, readStart } from '../records/partition-ranges.js'
+import {
+  eachOf,
+  compactedOffsetsOf,
+  offsetsOf,
+  partitionsOf,
+  placesOf,
+  readStart,
+} from '../records/partition-ranges.js'
 import { lastProducerSeq, producerName } from '../records/producer-headers.js'
 import { readDefaults, readRecords } from '../records/read-records.js'
 import { writeRecords } from '../records/write-records.js'
@@ -220,7 +227,8 @@ export const recordRoutes: readonly Route[] = [
     errors: placeErrors,
     async handle(call) {
       const { topic, places } = await placesAt(call, 'at')
-      call.json(200, { items: places, token: resumeTokenOf(topic.topicId, offsetsOf(places)) })
+      const compacted = await compactedOffsetsOf(call, topic, places)
+      call.json(200, { items: places, token: resumeTokenOf(topic.topicId, offsetsOf(places), compacted) })
     },
   },
   {

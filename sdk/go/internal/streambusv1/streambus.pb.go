@@ -746,7 +746,9 @@ type Offsets struct {
 	// If it is set and the topic has another, the call fails.
 	TopicId string `protobuf:"bytes,1,opt,name=topic_id,json=topicId,proto3" json:"topic_id,omitempty"`
 	// The next offset to read, by partition. Others start at their oldest record.
-	Next          map[uint32]int64 `protobuf:"bytes,2,rep,name=next,proto3" json:"next,omitempty" protobuf_key:"varint,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
+	Next map[uint32]int64 `protobuf:"bytes,2,rep,name=next,proto3" json:"next,omitempty" protobuf_key:"varint,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
+	// The broker sets it for a compacted topic. Send it back unchanged, and the call fails if you have missed deletions.
+	Compacted     map[uint32]int64 `protobuf:"bytes,3,rep,name=compacted,proto3" json:"compacted,omitempty" protobuf_key:"varint,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -791,6 +793,13 @@ func (x *Offsets) GetTopicId() string {
 func (x *Offsets) GetNext() map[uint32]int64 {
 	if x != nil {
 		return x.Next
+	}
+	return nil
+}
+
+func (x *Offsets) GetCompacted() map[uint32]int64 {
+	if x != nil {
+		return x.Compacted
 	}
 	return nil
 }
@@ -5420,7 +5429,7 @@ type ConsumeRequest_Join struct {
 
 func (x *ConsumeRequest_Join) Reset() {
 	*x = ConsumeRequest_Join{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[87]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5432,7 +5441,7 @@ func (x *ConsumeRequest_Join) String() string {
 func (*ConsumeRequest_Join) ProtoMessage() {}
 
 func (x *ConsumeRequest_Join) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[87]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5539,7 +5548,7 @@ type ConsumeRequest_Retry struct {
 
 func (x *ConsumeRequest_Retry) Reset() {
 	*x = ConsumeRequest_Retry{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[88]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5551,7 +5560,7 @@ func (x *ConsumeRequest_Retry) String() string {
 func (*ConsumeRequest_Retry) ProtoMessage() {}
 
 func (x *ConsumeRequest_Retry) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[88]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5606,7 +5615,7 @@ type ConsumeRequest_Finished struct {
 
 func (x *ConsumeRequest_Finished) Reset() {
 	*x = ConsumeRequest_Finished{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[89]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5618,7 +5627,7 @@ func (x *ConsumeRequest_Finished) String() string {
 func (*ConsumeRequest_Finished) ProtoMessage() {}
 
 func (x *ConsumeRequest_Finished) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[89]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5666,7 +5675,7 @@ type ConsumeRequest_Ack struct {
 
 func (x *ConsumeRequest_Ack) Reset() {
 	*x = ConsumeRequest_Ack{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[90]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5678,7 +5687,7 @@ func (x *ConsumeRequest_Ack) String() string {
 func (*ConsumeRequest_Ack) ProtoMessage() {}
 
 func (x *ConsumeRequest_Ack) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[90]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5722,7 +5731,7 @@ type ConsumeRequest_Nack struct {
 
 func (x *ConsumeRequest_Nack) Reset() {
 	*x = ConsumeRequest_Nack{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[91]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5734,7 +5743,7 @@ func (x *ConsumeRequest_Nack) String() string {
 func (*ConsumeRequest_Nack) ProtoMessage() {}
 
 func (x *ConsumeRequest_Nack) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[91]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5789,7 +5798,7 @@ type ConsumeRequest_Release struct {
 
 func (x *ConsumeRequest_Release) Reset() {
 	*x = ConsumeRequest_Release{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[92]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5801,7 +5810,7 @@ func (x *ConsumeRequest_Release) String() string {
 func (*ConsumeRequest_Release) ProtoMessage() {}
 
 func (x *ConsumeRequest_Release) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[92]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5842,7 +5851,7 @@ type ConsumeRequest_Heartbeat struct {
 
 func (x *ConsumeRequest_Heartbeat) Reset() {
 	*x = ConsumeRequest_Heartbeat{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[93]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5854,7 +5863,7 @@ func (x *ConsumeRequest_Heartbeat) String() string {
 func (*ConsumeRequest_Heartbeat) ProtoMessage() {}
 
 func (x *ConsumeRequest_Heartbeat) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[93]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5890,7 +5899,7 @@ type ConsumeRequest_Enlist struct {
 
 func (x *ConsumeRequest_Enlist) Reset() {
 	*x = ConsumeRequest_Enlist{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[94]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5902,7 +5911,7 @@ func (x *ConsumeRequest_Enlist) String() string {
 func (*ConsumeRequest_Enlist) ProtoMessage() {}
 
 func (x *ConsumeRequest_Enlist) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[94]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5951,7 +5960,7 @@ type ConsumeResponse_Joined struct {
 
 func (x *ConsumeResponse_Joined) Reset() {
 	*x = ConsumeResponse_Joined{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[95]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5963,7 +5972,7 @@ func (x *ConsumeResponse_Joined) String() string {
 func (*ConsumeResponse_Joined) ProtoMessage() {}
 
 func (x *ConsumeResponse_Joined) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[95]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6010,7 +6019,7 @@ type ConsumeResponse_Lease struct {
 
 func (x *ConsumeResponse_Lease) Reset() {
 	*x = ConsumeResponse_Lease{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[96]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6022,7 +6031,7 @@ func (x *ConsumeResponse_Lease) String() string {
 func (*ConsumeResponse_Lease) ProtoMessage() {}
 
 func (x *ConsumeResponse_Lease) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[96]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6099,7 +6108,7 @@ type ConsumeResponse_Revoke struct {
 
 func (x *ConsumeResponse_Revoke) Reset() {
 	*x = ConsumeResponse_Revoke{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[97]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6111,7 +6120,7 @@ func (x *ConsumeResponse_Revoke) String() string {
 func (*ConsumeResponse_Revoke) ProtoMessage() {}
 
 func (x *ConsumeResponse_Revoke) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[97]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6152,7 +6161,7 @@ type ConsumeResponse_Assignment struct {
 
 func (x *ConsumeResponse_Assignment) Reset() {
 	*x = ConsumeResponse_Assignment{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[98]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6164,7 +6173,7 @@ func (x *ConsumeResponse_Assignment) String() string {
 func (*ConsumeResponse_Assignment) ProtoMessage() {}
 
 func (x *ConsumeResponse_Assignment) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[98]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6197,7 +6206,7 @@ type ConsumeResponse_Enlisted struct {
 
 func (x *ConsumeResponse_Enlisted) Reset() {
 	*x = ConsumeResponse_Enlisted{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[99]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6209,7 +6218,7 @@ func (x *ConsumeResponse_Enlisted) String() string {
 func (*ConsumeResponse_Enlisted) ProtoMessage() {}
 
 func (x *ConsumeResponse_Enlisted) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[99]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6242,7 +6251,7 @@ type ConsumeResponse_Assignment_Partition struct {
 
 func (x *ConsumeResponse_Assignment_Partition) Reset() {
 	*x = ConsumeResponse_Assignment_Partition{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[100]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6254,7 +6263,7 @@ func (x *ConsumeResponse_Assignment_Partition) String() string {
 func (*ConsumeResponse_Assignment_Partition) ProtoMessage() {}
 
 func (x *ConsumeResponse_Assignment_Partition) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[100]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6296,7 +6305,7 @@ type AppendStreamRequest_Writer struct {
 
 func (x *AppendStreamRequest_Writer) Reset() {
 	*x = AppendStreamRequest_Writer{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[101]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6308,7 +6317,7 @@ func (x *AppendStreamRequest_Writer) String() string {
 func (*AppendStreamRequest_Writer) ProtoMessage() {}
 
 func (x *AppendStreamRequest_Writer) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[101]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6358,7 +6367,7 @@ type DescribeTopicResponse_Partition struct {
 
 func (x *DescribeTopicResponse_Partition) Reset() {
 	*x = DescribeTopicResponse_Partition{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[108]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6370,7 +6379,7 @@ func (x *DescribeTopicResponse_Partition) String() string {
 func (*DescribeTopicResponse_Partition) ProtoMessage() {}
 
 func (x *DescribeTopicResponse_Partition) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[108]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6432,7 +6441,7 @@ type DescribeGroupResponse_Lag struct {
 
 func (x *DescribeGroupResponse_Lag) Reset() {
 	*x = DescribeGroupResponse_Lag{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[109]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6444,7 +6453,7 @@ func (x *DescribeGroupResponse_Lag) String() string {
 func (*DescribeGroupResponse_Lag) ProtoMessage() {}
 
 func (x *DescribeGroupResponse_Lag) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[109]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6598,11 +6607,15 @@ const file_streambus_v1_streambus_proto_rawDesc = "" +
 	"\x05Start\x12\x14\n" +
 	"\x04from\x18\x01 \x01(\tH\x00R\x04from\x121\n" +
 	"\aoffsets\x18\x02 \x01(\v2\x15.streambus.v1.OffsetsH\x00R\aoffsetsB\x06\n" +
-	"\x04kind\"\x92\x01\n" +
+	"\x04kind\"\x94\x02\n" +
 	"\aOffsets\x12\x19\n" +
 	"\btopic_id\x18\x01 \x01(\tR\atopicId\x123\n" +
-	"\x04next\x18\x02 \x03(\v2\x1f.streambus.v1.Offsets.NextEntryR\x04next\x1a7\n" +
+	"\x04next\x18\x02 \x03(\v2\x1f.streambus.v1.Offsets.NextEntryR\x04next\x12B\n" +
+	"\tcompacted\x18\x03 \x03(\v2$.streambus.v1.Offsets.CompactedEntryR\tcompacted\x1a7\n" +
 	"\tNextEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\rR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\x1a<\n" +
+	"\x0eCompactedEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\rR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\"\x9f\x02\n" +
 	"\x10SubscribeRequest\x12\x14\n" +
@@ -7085,7 +7098,7 @@ func file_streambus_v1_streambus_proto_rawDescGZIP() []byte {
 }
 
 var file_streambus_v1_streambus_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_streambus_v1_streambus_proto_msgTypes = make([]protoimpl.MessageInfo, 110)
+var file_streambus_v1_streambus_proto_msgTypes = make([]protoimpl.MessageInfo, 111)
 var file_streambus_v1_streambus_proto_goTypes = []any{
 	(Settlement_Outcome)(0),                      // 0: streambus.v1.Settlement.Outcome
 	(*Record)(nil),                               // 1: streambus.v1.Record
@@ -7173,31 +7186,32 @@ var file_streambus_v1_streambus_proto_goTypes = []any{
 	(*ProduceResponse_Resend)(nil),               // 83: streambus.v1.ProduceResponse.Resend
 	(*ProduceResponse_Refusal)(nil),              // 84: streambus.v1.ProduceResponse.Refusal
 	nil,                                          // 85: streambus.v1.Offsets.NextEntry
-	nil,                                          // 86: streambus.v1.SubscribeRequest.EndsEntry
-	nil,                                          // 87: streambus.v1.SubscribeResponse.EndsEntry
-	(*ConsumeRequest_Join)(nil),                  // 88: streambus.v1.ConsumeRequest.Join
-	(*ConsumeRequest_Retry)(nil),                 // 89: streambus.v1.ConsumeRequest.Retry
-	(*ConsumeRequest_Finished)(nil),              // 90: streambus.v1.ConsumeRequest.Finished
-	(*ConsumeRequest_Ack)(nil),                   // 91: streambus.v1.ConsumeRequest.Ack
-	(*ConsumeRequest_Nack)(nil),                  // 92: streambus.v1.ConsumeRequest.Nack
-	(*ConsumeRequest_Release)(nil),               // 93: streambus.v1.ConsumeRequest.Release
-	(*ConsumeRequest_Heartbeat)(nil),             // 94: streambus.v1.ConsumeRequest.Heartbeat
-	(*ConsumeRequest_Enlist)(nil),                // 95: streambus.v1.ConsumeRequest.Enlist
-	(*ConsumeResponse_Joined)(nil),               // 96: streambus.v1.ConsumeResponse.Joined
-	(*ConsumeResponse_Lease)(nil),                // 97: streambus.v1.ConsumeResponse.Lease
-	(*ConsumeResponse_Revoke)(nil),               // 98: streambus.v1.ConsumeResponse.Revoke
-	(*ConsumeResponse_Assignment)(nil),           // 99: streambus.v1.ConsumeResponse.Assignment
-	(*ConsumeResponse_Enlisted)(nil),             // 100: streambus.v1.ConsumeResponse.Enlisted
-	(*ConsumeResponse_Assignment_Partition)(nil), // 101: streambus.v1.ConsumeResponse.Assignment.Partition
-	(*AppendStreamRequest_Writer)(nil),           // 102: streambus.v1.AppendStreamRequest.Writer
-	nil,                                          // 103: streambus.v1.OpenQueueRequest.SettingsEntry
-	nil,                                          // 104: streambus.v1.OpenQueueResponse.SettingsEntry
-	nil,                                          // 105: streambus.v1.DescribeQueueResponse.SettingsEntry
-	nil,                                          // 106: streambus.v1.CreateTopicRequest.ConfigsEntry
-	nil,                                          // 107: streambus.v1.AlterTopicRequest.ConfigsEntry
-	nil,                                          // 108: streambus.v1.DescribeTopicResponse.ConfigsEntry
-	(*DescribeTopicResponse_Partition)(nil),      // 109: streambus.v1.DescribeTopicResponse.Partition
-	(*DescribeGroupResponse_Lag)(nil),            // 110: streambus.v1.DescribeGroupResponse.Lag
+	nil,                                          // 86: streambus.v1.Offsets.CompactedEntry
+	nil,                                          // 87: streambus.v1.SubscribeRequest.EndsEntry
+	nil,                                          // 88: streambus.v1.SubscribeResponse.EndsEntry
+	(*ConsumeRequest_Join)(nil),                  // 89: streambus.v1.ConsumeRequest.Join
+	(*ConsumeRequest_Retry)(nil),                 // 90: streambus.v1.ConsumeRequest.Retry
+	(*ConsumeRequest_Finished)(nil),              // 91: streambus.v1.ConsumeRequest.Finished
+	(*ConsumeRequest_Ack)(nil),                   // 92: streambus.v1.ConsumeRequest.Ack
+	(*ConsumeRequest_Nack)(nil),                  // 93: streambus.v1.ConsumeRequest.Nack
+	(*ConsumeRequest_Release)(nil),               // 94: streambus.v1.ConsumeRequest.Release
+	(*ConsumeRequest_Heartbeat)(nil),             // 95: streambus.v1.ConsumeRequest.Heartbeat
+	(*ConsumeRequest_Enlist)(nil),                // 96: streambus.v1.ConsumeRequest.Enlist
+	(*ConsumeResponse_Joined)(nil),               // 97: streambus.v1.ConsumeResponse.Joined
+	(*ConsumeResponse_Lease)(nil),                // 98: streambus.v1.ConsumeResponse.Lease
+	(*ConsumeResponse_Revoke)(nil),               // 99: streambus.v1.ConsumeResponse.Revoke
+	(*ConsumeResponse_Assignment)(nil),           // 100: streambus.v1.ConsumeResponse.Assignment
+	(*ConsumeResponse_Enlisted)(nil),             // 101: streambus.v1.ConsumeResponse.Enlisted
+	(*ConsumeResponse_Assignment_Partition)(nil), // 102: streambus.v1.ConsumeResponse.Assignment.Partition
+	(*AppendStreamRequest_Writer)(nil),           // 103: streambus.v1.AppendStreamRequest.Writer
+	nil,                                          // 104: streambus.v1.OpenQueueRequest.SettingsEntry
+	nil,                                          // 105: streambus.v1.OpenQueueResponse.SettingsEntry
+	nil,                                          // 106: streambus.v1.DescribeQueueResponse.SettingsEntry
+	nil,                                          // 107: streambus.v1.CreateTopicRequest.ConfigsEntry
+	nil,                                          // 108: streambus.v1.AlterTopicRequest.ConfigsEntry
+	nil,                                          // 109: streambus.v1.DescribeTopicResponse.ConfigsEntry
+	(*DescribeTopicResponse_Partition)(nil),      // 110: streambus.v1.DescribeTopicResponse.Partition
+	(*DescribeGroupResponse_Lag)(nil),            // 111: streambus.v1.DescribeGroupResponse.Lag
 }
 var file_streambus_v1_streambus_proto_depIdxs = []int32{
 	3,   // 0: streambus.v1.Record.headers:type_name -> streambus.v1.Header
@@ -7212,133 +7226,134 @@ var file_streambus_v1_streambus_proto_depIdxs = []int32{
 	80,  // 9: streambus.v1.ProduceResponse.marks:type_name -> streambus.v1.ProduceResponse.MarksEntry
 	10,  // 10: streambus.v1.Start.offsets:type_name -> streambus.v1.Offsets
 	85,  // 11: streambus.v1.Offsets.next:type_name -> streambus.v1.Offsets.NextEntry
-	9,   // 12: streambus.v1.SubscribeRequest.start:type_name -> streambus.v1.Start
-	86,  // 13: streambus.v1.SubscribeRequest.ends:type_name -> streambus.v1.SubscribeRequest.EndsEntry
-	10,  // 14: streambus.v1.SubscribeResponse.started:type_name -> streambus.v1.Offsets
-	13,  // 15: streambus.v1.SubscribeResponse.delivery:type_name -> streambus.v1.Delivery
-	87,  // 16: streambus.v1.SubscribeResponse.ends:type_name -> streambus.v1.SubscribeResponse.EndsEntry
-	1,   // 17: streambus.v1.Delivery.records:type_name -> streambus.v1.Record
-	88,  // 18: streambus.v1.ConsumeRequest.join:type_name -> streambus.v1.ConsumeRequest.Join
-	91,  // 19: streambus.v1.ConsumeRequest.ack:type_name -> streambus.v1.ConsumeRequest.Ack
-	92,  // 20: streambus.v1.ConsumeRequest.nack:type_name -> streambus.v1.ConsumeRequest.Nack
-	93,  // 21: streambus.v1.ConsumeRequest.release:type_name -> streambus.v1.ConsumeRequest.Release
-	94,  // 22: streambus.v1.ConsumeRequest.heartbeat:type_name -> streambus.v1.ConsumeRequest.Heartbeat
-	95,  // 23: streambus.v1.ConsumeRequest.enlist:type_name -> streambus.v1.ConsumeRequest.Enlist
-	96,  // 24: streambus.v1.ConsumeResponse.joined:type_name -> streambus.v1.ConsumeResponse.Joined
-	97,  // 25: streambus.v1.ConsumeResponse.lease:type_name -> streambus.v1.ConsumeResponse.Lease
-	13,  // 26: streambus.v1.ConsumeResponse.delivery:type_name -> streambus.v1.Delivery
-	98,  // 27: streambus.v1.ConsumeResponse.revoke:type_name -> streambus.v1.ConsumeResponse.Revoke
-	100, // 28: streambus.v1.ConsumeResponse.enlisted:type_name -> streambus.v1.ConsumeResponse.Enlisted
-	16,  // 29: streambus.v1.ConsumeResponse.warning:type_name -> streambus.v1.Problem
-	99,  // 30: streambus.v1.ConsumeResponse.assignment:type_name -> streambus.v1.ConsumeResponse.Assignment
-	1,   // 31: streambus.v1.GetKeyResponse.record:type_name -> streambus.v1.Record
-	1,   // 32: streambus.v1.PutKeyRequest.record:type_name -> streambus.v1.Record
-	1,   // 33: streambus.v1.ListKeysResponse.records:type_name -> streambus.v1.Record
-	29,  // 34: streambus.v1.StreamState.lifetime:type_name -> streambus.v1.Lifetime
-	27,  // 35: streambus.v1.CreateStreamRequest.name:type_name -> streambus.v1.StreamName
-	29,  // 36: streambus.v1.CreateStreamRequest.lifetime:type_name -> streambus.v1.Lifetime
-	28,  // 37: streambus.v1.CreateStreamResponse.state:type_name -> streambus.v1.StreamState
-	27,  // 38: streambus.v1.AppendStreamRequest.name:type_name -> streambus.v1.StreamName
-	102, // 39: streambus.v1.AppendStreamRequest.writer:type_name -> streambus.v1.AppendStreamRequest.Writer
-	28,  // 40: streambus.v1.AppendStreamResponse.state:type_name -> streambus.v1.StreamState
-	27,  // 41: streambus.v1.ReadStreamRequest.name:type_name -> streambus.v1.StreamName
-	27,  // 42: streambus.v1.DescribeStreamRequest.name:type_name -> streambus.v1.StreamName
-	28,  // 43: streambus.v1.DescribeStreamResponse.state:type_name -> streambus.v1.StreamState
-	27,  // 44: streambus.v1.DeleteStreamRequest.name:type_name -> streambus.v1.StreamName
-	103, // 45: streambus.v1.OpenQueueRequest.settings:type_name -> streambus.v1.OpenQueueRequest.SettingsEntry
-	104, // 46: streambus.v1.OpenQueueResponse.settings:type_name -> streambus.v1.OpenQueueResponse.SettingsEntry
-	16,  // 47: streambus.v1.OpenQueueResponse.warning:type_name -> streambus.v1.Problem
-	45,  // 48: streambus.v1.TakeJobsRequest.settlements:type_name -> streambus.v1.Settlement
-	44,  // 49: streambus.v1.TakeJobsResponse.jobs:type_name -> streambus.v1.Job
-	1,   // 50: streambus.v1.Job.record:type_name -> streambus.v1.Record
-	0,   // 51: streambus.v1.Settlement.outcome:type_name -> streambus.v1.Settlement.Outcome
-	45,  // 52: streambus.v1.SettleJobsRequest.settlements:type_name -> streambus.v1.Settlement
-	52,  // 53: streambus.v1.DescribeQueueResponse.summary:type_name -> streambus.v1.QueueSummary
-	105, // 54: streambus.v1.DescribeQueueResponse.settings:type_name -> streambus.v1.DescribeQueueResponse.SettingsEntry
-	52,  // 55: streambus.v1.ListQueuesResponse.queues:type_name -> streambus.v1.QueueSummary
-	106, // 56: streambus.v1.CreateTopicRequest.configs:type_name -> streambus.v1.CreateTopicRequest.ConfigsEntry
-	107, // 57: streambus.v1.AlterTopicRequest.configs:type_name -> streambus.v1.AlterTopicRequest.ConfigsEntry
-	108, // 58: streambus.v1.DescribeTopicResponse.configs:type_name -> streambus.v1.DescribeTopicResponse.ConfigsEntry
-	109, // 59: streambus.v1.DescribeTopicResponse.partitions:type_name -> streambus.v1.DescribeTopicResponse.Partition
-	110, // 60: streambus.v1.DescribeGroupResponse.partitions:type_name -> streambus.v1.DescribeGroupResponse.Lag
-	9,   // 61: streambus.v1.ResetOffsetsRequest.to:type_name -> streambus.v1.Start
-	10,  // 62: streambus.v1.ResetOffsetsResponse.offsets:type_name -> streambus.v1.Offsets
-	79,  // 63: streambus.v1.ProduceRequest.Open.marks:type_name -> streambus.v1.ProduceRequest.Open.MarksEntry
-	1,   // 64: streambus.v1.ProduceRequest.Append.records:type_name -> streambus.v1.Record
-	4,   // 65: streambus.v1.ProduceResponse.Appended.places:type_name -> streambus.v1.Places
-	84,  // 66: streambus.v1.ProduceResponse.Resend.refusals:type_name -> streambus.v1.ProduceResponse.Refusal
-	16,  // 67: streambus.v1.ProduceResponse.Refusal.problem:type_name -> streambus.v1.Problem
-	89,  // 68: streambus.v1.ConsumeRequest.Join.retry:type_name -> streambus.v1.ConsumeRequest.Retry
-	90,  // 69: streambus.v1.ConsumeRequest.Join.finished:type_name -> streambus.v1.ConsumeRequest.Finished
-	101, // 70: streambus.v1.ConsumeResponse.Assignment.partitions:type_name -> streambus.v1.ConsumeResponse.Assignment.Partition
-	16,  // 71: streambus.v1.ConsumeResponse.Enlisted.problem:type_name -> streambus.v1.Problem
-	5,   // 72: streambus.v1.RecordService.Send:input_type -> streambus.v1.SendRequest
-	7,   // 73: streambus.v1.RecordService.Produce:input_type -> streambus.v1.ProduceRequest
-	11,  // 74: streambus.v1.RecordService.Subscribe:input_type -> streambus.v1.SubscribeRequest
-	14,  // 75: streambus.v1.RecordService.Consume:input_type -> streambus.v1.ConsumeRequest
-	17,  // 76: streambus.v1.TransactionService.InitTransactions:input_type -> streambus.v1.InitTransactionsRequest
-	19,  // 77: streambus.v1.TransactionService.EndTransaction:input_type -> streambus.v1.EndTransactionRequest
-	21,  // 78: streambus.v1.KeyService.GetKey:input_type -> streambus.v1.GetKeyRequest
-	23,  // 79: streambus.v1.KeyService.PutKey:input_type -> streambus.v1.PutKeyRequest
-	25,  // 80: streambus.v1.KeyService.ListKeys:input_type -> streambus.v1.ListKeysRequest
-	30,  // 81: streambus.v1.StreamService.CreateStream:input_type -> streambus.v1.CreateStreamRequest
-	32,  // 82: streambus.v1.StreamService.AppendStream:input_type -> streambus.v1.AppendStreamRequest
-	34,  // 83: streambus.v1.StreamService.ReadStream:input_type -> streambus.v1.ReadStreamRequest
-	36,  // 84: streambus.v1.StreamService.DescribeStream:input_type -> streambus.v1.DescribeStreamRequest
-	38,  // 85: streambus.v1.StreamService.DeleteStream:input_type -> streambus.v1.DeleteStreamRequest
-	40,  // 86: streambus.v1.QueueService.OpenQueue:input_type -> streambus.v1.OpenQueueRequest
-	42,  // 87: streambus.v1.QueueService.TakeJobs:input_type -> streambus.v1.TakeJobsRequest
-	46,  // 88: streambus.v1.QueueService.SettleJobs:input_type -> streambus.v1.SettleJobsRequest
-	48,  // 89: streambus.v1.QueueService.RenewJobs:input_type -> streambus.v1.RenewJobsRequest
-	50,  // 90: streambus.v1.QueueService.ExplainJob:input_type -> streambus.v1.ExplainJobRequest
-	53,  // 91: streambus.v1.QueueService.DescribeQueue:input_type -> streambus.v1.DescribeQueueRequest
-	55,  // 92: streambus.v1.QueueService.ListQueues:input_type -> streambus.v1.ListQueuesRequest
-	57,  // 93: streambus.v1.AdminService.CreateTopic:input_type -> streambus.v1.CreateTopicRequest
-	59,  // 94: streambus.v1.AdminService.AlterTopic:input_type -> streambus.v1.AlterTopicRequest
-	61,  // 95: streambus.v1.AdminService.DeleteTopic:input_type -> streambus.v1.DeleteTopicRequest
-	63,  // 96: streambus.v1.AdminService.DescribeTopic:input_type -> streambus.v1.DescribeTopicRequest
-	65,  // 97: streambus.v1.AdminService.ListTopics:input_type -> streambus.v1.ListTopicsRequest
-	67,  // 98: streambus.v1.AdminService.ListGroups:input_type -> streambus.v1.ListGroupsRequest
-	69,  // 99: streambus.v1.AdminService.DescribeGroup:input_type -> streambus.v1.DescribeGroupRequest
-	71,  // 100: streambus.v1.AdminService.ResetOffsets:input_type -> streambus.v1.ResetOffsetsRequest
-	73,  // 101: streambus.v1.AdminService.DeleteGroup:input_type -> streambus.v1.DeleteGroupRequest
-	75,  // 102: streambus.v1.AdminService.DescribeCluster:input_type -> streambus.v1.DescribeClusterRequest
-	6,   // 103: streambus.v1.RecordService.Send:output_type -> streambus.v1.SendResponse
-	8,   // 104: streambus.v1.RecordService.Produce:output_type -> streambus.v1.ProduceResponse
-	12,  // 105: streambus.v1.RecordService.Subscribe:output_type -> streambus.v1.SubscribeResponse
-	15,  // 106: streambus.v1.RecordService.Consume:output_type -> streambus.v1.ConsumeResponse
-	18,  // 107: streambus.v1.TransactionService.InitTransactions:output_type -> streambus.v1.InitTransactionsResponse
-	20,  // 108: streambus.v1.TransactionService.EndTransaction:output_type -> streambus.v1.EndTransactionResponse
-	22,  // 109: streambus.v1.KeyService.GetKey:output_type -> streambus.v1.GetKeyResponse
-	24,  // 110: streambus.v1.KeyService.PutKey:output_type -> streambus.v1.PutKeyResponse
-	26,  // 111: streambus.v1.KeyService.ListKeys:output_type -> streambus.v1.ListKeysResponse
-	31,  // 112: streambus.v1.StreamService.CreateStream:output_type -> streambus.v1.CreateStreamResponse
-	33,  // 113: streambus.v1.StreamService.AppendStream:output_type -> streambus.v1.AppendStreamResponse
-	35,  // 114: streambus.v1.StreamService.ReadStream:output_type -> streambus.v1.ReadStreamResponse
-	37,  // 115: streambus.v1.StreamService.DescribeStream:output_type -> streambus.v1.DescribeStreamResponse
-	39,  // 116: streambus.v1.StreamService.DeleteStream:output_type -> streambus.v1.DeleteStreamResponse
-	41,  // 117: streambus.v1.QueueService.OpenQueue:output_type -> streambus.v1.OpenQueueResponse
-	43,  // 118: streambus.v1.QueueService.TakeJobs:output_type -> streambus.v1.TakeJobsResponse
-	47,  // 119: streambus.v1.QueueService.SettleJobs:output_type -> streambus.v1.SettleJobsResponse
-	49,  // 120: streambus.v1.QueueService.RenewJobs:output_type -> streambus.v1.RenewJobsResponse
-	51,  // 121: streambus.v1.QueueService.ExplainJob:output_type -> streambus.v1.ExplainJobResponse
-	54,  // 122: streambus.v1.QueueService.DescribeQueue:output_type -> streambus.v1.DescribeQueueResponse
-	56,  // 123: streambus.v1.QueueService.ListQueues:output_type -> streambus.v1.ListQueuesResponse
-	58,  // 124: streambus.v1.AdminService.CreateTopic:output_type -> streambus.v1.CreateTopicResponse
-	60,  // 125: streambus.v1.AdminService.AlterTopic:output_type -> streambus.v1.AlterTopicResponse
-	62,  // 126: streambus.v1.AdminService.DeleteTopic:output_type -> streambus.v1.DeleteTopicResponse
-	64,  // 127: streambus.v1.AdminService.DescribeTopic:output_type -> streambus.v1.DescribeTopicResponse
-	66,  // 128: streambus.v1.AdminService.ListTopics:output_type -> streambus.v1.ListTopicsResponse
-	68,  // 129: streambus.v1.AdminService.ListGroups:output_type -> streambus.v1.ListGroupsResponse
-	70,  // 130: streambus.v1.AdminService.DescribeGroup:output_type -> streambus.v1.DescribeGroupResponse
-	72,  // 131: streambus.v1.AdminService.ResetOffsets:output_type -> streambus.v1.ResetOffsetsResponse
-	74,  // 132: streambus.v1.AdminService.DeleteGroup:output_type -> streambus.v1.DeleteGroupResponse
-	76,  // 133: streambus.v1.AdminService.DescribeCluster:output_type -> streambus.v1.DescribeClusterResponse
-	103, // [103:134] is the sub-list for method output_type
-	72,  // [72:103] is the sub-list for method input_type
-	72,  // [72:72] is the sub-list for extension type_name
-	72,  // [72:72] is the sub-list for extension extendee
-	0,   // [0:72] is the sub-list for field type_name
+	86,  // 12: streambus.v1.Offsets.compacted:type_name -> streambus.v1.Offsets.CompactedEntry
+	9,   // 13: streambus.v1.SubscribeRequest.start:type_name -> streambus.v1.Start
+	87,  // 14: streambus.v1.SubscribeRequest.ends:type_name -> streambus.v1.SubscribeRequest.EndsEntry
+	10,  // 15: streambus.v1.SubscribeResponse.started:type_name -> streambus.v1.Offsets
+	13,  // 16: streambus.v1.SubscribeResponse.delivery:type_name -> streambus.v1.Delivery
+	88,  // 17: streambus.v1.SubscribeResponse.ends:type_name -> streambus.v1.SubscribeResponse.EndsEntry
+	1,   // 18: streambus.v1.Delivery.records:type_name -> streambus.v1.Record
+	89,  // 19: streambus.v1.ConsumeRequest.join:type_name -> streambus.v1.ConsumeRequest.Join
+	92,  // 20: streambus.v1.ConsumeRequest.ack:type_name -> streambus.v1.ConsumeRequest.Ack
+	93,  // 21: streambus.v1.ConsumeRequest.nack:type_name -> streambus.v1.ConsumeRequest.Nack
+	94,  // 22: streambus.v1.ConsumeRequest.release:type_name -> streambus.v1.ConsumeRequest.Release
+	95,  // 23: streambus.v1.ConsumeRequest.heartbeat:type_name -> streambus.v1.ConsumeRequest.Heartbeat
+	96,  // 24: streambus.v1.ConsumeRequest.enlist:type_name -> streambus.v1.ConsumeRequest.Enlist
+	97,  // 25: streambus.v1.ConsumeResponse.joined:type_name -> streambus.v1.ConsumeResponse.Joined
+	98,  // 26: streambus.v1.ConsumeResponse.lease:type_name -> streambus.v1.ConsumeResponse.Lease
+	13,  // 27: streambus.v1.ConsumeResponse.delivery:type_name -> streambus.v1.Delivery
+	99,  // 28: streambus.v1.ConsumeResponse.revoke:type_name -> streambus.v1.ConsumeResponse.Revoke
+	101, // 29: streambus.v1.ConsumeResponse.enlisted:type_name -> streambus.v1.ConsumeResponse.Enlisted
+	16,  // 30: streambus.v1.ConsumeResponse.warning:type_name -> streambus.v1.Problem
+	100, // 31: streambus.v1.ConsumeResponse.assignment:type_name -> streambus.v1.ConsumeResponse.Assignment
+	1,   // 32: streambus.v1.GetKeyResponse.record:type_name -> streambus.v1.Record
+	1,   // 33: streambus.v1.PutKeyRequest.record:type_name -> streambus.v1.Record
+	1,   // 34: streambus.v1.ListKeysResponse.records:type_name -> streambus.v1.Record
+	29,  // 35: streambus.v1.StreamState.lifetime:type_name -> streambus.v1.Lifetime
+	27,  // 36: streambus.v1.CreateStreamRequest.name:type_name -> streambus.v1.StreamName
+	29,  // 37: streambus.v1.CreateStreamRequest.lifetime:type_name -> streambus.v1.Lifetime
+	28,  // 38: streambus.v1.CreateStreamResponse.state:type_name -> streambus.v1.StreamState
+	27,  // 39: streambus.v1.AppendStreamRequest.name:type_name -> streambus.v1.StreamName
+	103, // 40: streambus.v1.AppendStreamRequest.writer:type_name -> streambus.v1.AppendStreamRequest.Writer
+	28,  // 41: streambus.v1.AppendStreamResponse.state:type_name -> streambus.v1.StreamState
+	27,  // 42: streambus.v1.ReadStreamRequest.name:type_name -> streambus.v1.StreamName
+	27,  // 43: streambus.v1.DescribeStreamRequest.name:type_name -> streambus.v1.StreamName
+	28,  // 44: streambus.v1.DescribeStreamResponse.state:type_name -> streambus.v1.StreamState
+	27,  // 45: streambus.v1.DeleteStreamRequest.name:type_name -> streambus.v1.StreamName
+	104, // 46: streambus.v1.OpenQueueRequest.settings:type_name -> streambus.v1.OpenQueueRequest.SettingsEntry
+	105, // 47: streambus.v1.OpenQueueResponse.settings:type_name -> streambus.v1.OpenQueueResponse.SettingsEntry
+	16,  // 48: streambus.v1.OpenQueueResponse.warning:type_name -> streambus.v1.Problem
+	45,  // 49: streambus.v1.TakeJobsRequest.settlements:type_name -> streambus.v1.Settlement
+	44,  // 50: streambus.v1.TakeJobsResponse.jobs:type_name -> streambus.v1.Job
+	1,   // 51: streambus.v1.Job.record:type_name -> streambus.v1.Record
+	0,   // 52: streambus.v1.Settlement.outcome:type_name -> streambus.v1.Settlement.Outcome
+	45,  // 53: streambus.v1.SettleJobsRequest.settlements:type_name -> streambus.v1.Settlement
+	52,  // 54: streambus.v1.DescribeQueueResponse.summary:type_name -> streambus.v1.QueueSummary
+	106, // 55: streambus.v1.DescribeQueueResponse.settings:type_name -> streambus.v1.DescribeQueueResponse.SettingsEntry
+	52,  // 56: streambus.v1.ListQueuesResponse.queues:type_name -> streambus.v1.QueueSummary
+	107, // 57: streambus.v1.CreateTopicRequest.configs:type_name -> streambus.v1.CreateTopicRequest.ConfigsEntry
+	108, // 58: streambus.v1.AlterTopicRequest.configs:type_name -> streambus.v1.AlterTopicRequest.ConfigsEntry
+	109, // 59: streambus.v1.DescribeTopicResponse.configs:type_name -> streambus.v1.DescribeTopicResponse.ConfigsEntry
+	110, // 60: streambus.v1.DescribeTopicResponse.partitions:type_name -> streambus.v1.DescribeTopicResponse.Partition
+	111, // 61: streambus.v1.DescribeGroupResponse.partitions:type_name -> streambus.v1.DescribeGroupResponse.Lag
+	9,   // 62: streambus.v1.ResetOffsetsRequest.to:type_name -> streambus.v1.Start
+	10,  // 63: streambus.v1.ResetOffsetsResponse.offsets:type_name -> streambus.v1.Offsets
+	79,  // 64: streambus.v1.ProduceRequest.Open.marks:type_name -> streambus.v1.ProduceRequest.Open.MarksEntry
+	1,   // 65: streambus.v1.ProduceRequest.Append.records:type_name -> streambus.v1.Record
+	4,   // 66: streambus.v1.ProduceResponse.Appended.places:type_name -> streambus.v1.Places
+	84,  // 67: streambus.v1.ProduceResponse.Resend.refusals:type_name -> streambus.v1.ProduceResponse.Refusal
+	16,  // 68: streambus.v1.ProduceResponse.Refusal.problem:type_name -> streambus.v1.Problem
+	90,  // 69: streambus.v1.ConsumeRequest.Join.retry:type_name -> streambus.v1.ConsumeRequest.Retry
+	91,  // 70: streambus.v1.ConsumeRequest.Join.finished:type_name -> streambus.v1.ConsumeRequest.Finished
+	102, // 71: streambus.v1.ConsumeResponse.Assignment.partitions:type_name -> streambus.v1.ConsumeResponse.Assignment.Partition
+	16,  // 72: streambus.v1.ConsumeResponse.Enlisted.problem:type_name -> streambus.v1.Problem
+	5,   // 73: streambus.v1.RecordService.Send:input_type -> streambus.v1.SendRequest
+	7,   // 74: streambus.v1.RecordService.Produce:input_type -> streambus.v1.ProduceRequest
+	11,  // 75: streambus.v1.RecordService.Subscribe:input_type -> streambus.v1.SubscribeRequest
+	14,  // 76: streambus.v1.RecordService.Consume:input_type -> streambus.v1.ConsumeRequest
+	17,  // 77: streambus.v1.TransactionService.InitTransactions:input_type -> streambus.v1.InitTransactionsRequest
+	19,  // 78: streambus.v1.TransactionService.EndTransaction:input_type -> streambus.v1.EndTransactionRequest
+	21,  // 79: streambus.v1.KeyService.GetKey:input_type -> streambus.v1.GetKeyRequest
+	23,  // 80: streambus.v1.KeyService.PutKey:input_type -> streambus.v1.PutKeyRequest
+	25,  // 81: streambus.v1.KeyService.ListKeys:input_type -> streambus.v1.ListKeysRequest
+	30,  // 82: streambus.v1.StreamService.CreateStream:input_type -> streambus.v1.CreateStreamRequest
+	32,  // 83: streambus.v1.StreamService.AppendStream:input_type -> streambus.v1.AppendStreamRequest
+	34,  // 84: streambus.v1.StreamService.ReadStream:input_type -> streambus.v1.ReadStreamRequest
+	36,  // 85: streambus.v1.StreamService.DescribeStream:input_type -> streambus.v1.DescribeStreamRequest
+	38,  // 86: streambus.v1.StreamService.DeleteStream:input_type -> streambus.v1.DeleteStreamRequest
+	40,  // 87: streambus.v1.QueueService.OpenQueue:input_type -> streambus.v1.OpenQueueRequest
+	42,  // 88: streambus.v1.QueueService.TakeJobs:input_type -> streambus.v1.TakeJobsRequest
+	46,  // 89: streambus.v1.QueueService.SettleJobs:input_type -> streambus.v1.SettleJobsRequest
+	48,  // 90: streambus.v1.QueueService.RenewJobs:input_type -> streambus.v1.RenewJobsRequest
+	50,  // 91: streambus.v1.QueueService.ExplainJob:input_type -> streambus.v1.ExplainJobRequest
+	53,  // 92: streambus.v1.QueueService.DescribeQueue:input_type -> streambus.v1.DescribeQueueRequest
+	55,  // 93: streambus.v1.QueueService.ListQueues:input_type -> streambus.v1.ListQueuesRequest
+	57,  // 94: streambus.v1.AdminService.CreateTopic:input_type -> streambus.v1.CreateTopicRequest
+	59,  // 95: streambus.v1.AdminService.AlterTopic:input_type -> streambus.v1.AlterTopicRequest
+	61,  // 96: streambus.v1.AdminService.DeleteTopic:input_type -> streambus.v1.DeleteTopicRequest
+	63,  // 97: streambus.v1.AdminService.DescribeTopic:input_type -> streambus.v1.DescribeTopicRequest
+	65,  // 98: streambus.v1.AdminService.ListTopics:input_type -> streambus.v1.ListTopicsRequest
+	67,  // 99: streambus.v1.AdminService.ListGroups:input_type -> streambus.v1.ListGroupsRequest
+	69,  // 100: streambus.v1.AdminService.DescribeGroup:input_type -> streambus.v1.DescribeGroupRequest
+	71,  // 101: streambus.v1.AdminService.ResetOffsets:input_type -> streambus.v1.ResetOffsetsRequest
+	73,  // 102: streambus.v1.AdminService.DeleteGroup:input_type -> streambus.v1.DeleteGroupRequest
+	75,  // 103: streambus.v1.AdminService.DescribeCluster:input_type -> streambus.v1.DescribeClusterRequest
+	6,   // 104: streambus.v1.RecordService.Send:output_type -> streambus.v1.SendResponse
+	8,   // 105: streambus.v1.RecordService.Produce:output_type -> streambus.v1.ProduceResponse
+	12,  // 106: streambus.v1.RecordService.Subscribe:output_type -> streambus.v1.SubscribeResponse
+	15,  // 107: streambus.v1.RecordService.Consume:output_type -> streambus.v1.ConsumeResponse
+	18,  // 108: streambus.v1.TransactionService.InitTransactions:output_type -> streambus.v1.InitTransactionsResponse
+	20,  // 109: streambus.v1.TransactionService.EndTransaction:output_type -> streambus.v1.EndTransactionResponse
+	22,  // 110: streambus.v1.KeyService.GetKey:output_type -> streambus.v1.GetKeyResponse
+	24,  // 111: streambus.v1.KeyService.PutKey:output_type -> streambus.v1.PutKeyResponse
+	26,  // 112: streambus.v1.KeyService.ListKeys:output_type -> streambus.v1.ListKeysResponse
+	31,  // 113: streambus.v1.StreamService.CreateStream:output_type -> streambus.v1.CreateStreamResponse
+	33,  // 114: streambus.v1.StreamService.AppendStream:output_type -> streambus.v1.AppendStreamResponse
+	35,  // 115: streambus.v1.StreamService.ReadStream:output_type -> streambus.v1.ReadStreamResponse
+	37,  // 116: streambus.v1.StreamService.DescribeStream:output_type -> streambus.v1.DescribeStreamResponse
+	39,  // 117: streambus.v1.StreamService.DeleteStream:output_type -> streambus.v1.DeleteStreamResponse
+	41,  // 118: streambus.v1.QueueService.OpenQueue:output_type -> streambus.v1.OpenQueueResponse
+	43,  // 119: streambus.v1.QueueService.TakeJobs:output_type -> streambus.v1.TakeJobsResponse
+	47,  // 120: streambus.v1.QueueService.SettleJobs:output_type -> streambus.v1.SettleJobsResponse
+	49,  // 121: streambus.v1.QueueService.RenewJobs:output_type -> streambus.v1.RenewJobsResponse
+	51,  // 122: streambus.v1.QueueService.ExplainJob:output_type -> streambus.v1.ExplainJobResponse
+	54,  // 123: streambus.v1.QueueService.DescribeQueue:output_type -> streambus.v1.DescribeQueueResponse
+	56,  // 124: streambus.v1.QueueService.ListQueues:output_type -> streambus.v1.ListQueuesResponse
+	58,  // 125: streambus.v1.AdminService.CreateTopic:output_type -> streambus.v1.CreateTopicResponse
+	60,  // 126: streambus.v1.AdminService.AlterTopic:output_type -> streambus.v1.AlterTopicResponse
+	62,  // 127: streambus.v1.AdminService.DeleteTopic:output_type -> streambus.v1.DeleteTopicResponse
+	64,  // 128: streambus.v1.AdminService.DescribeTopic:output_type -> streambus.v1.DescribeTopicResponse
+	66,  // 129: streambus.v1.AdminService.ListTopics:output_type -> streambus.v1.ListTopicsResponse
+	68,  // 130: streambus.v1.AdminService.ListGroups:output_type -> streambus.v1.ListGroupsResponse
+	70,  // 131: streambus.v1.AdminService.DescribeGroup:output_type -> streambus.v1.DescribeGroupResponse
+	72,  // 132: streambus.v1.AdminService.ResetOffsets:output_type -> streambus.v1.ResetOffsetsResponse
+	74,  // 133: streambus.v1.AdminService.DeleteGroup:output_type -> streambus.v1.DeleteGroupResponse
+	76,  // 134: streambus.v1.AdminService.DescribeCluster:output_type -> streambus.v1.DescribeClusterResponse
+	104, // [104:135] is the sub-list for method output_type
+	73,  // [73:104] is the sub-list for method input_type
+	73,  // [73:73] is the sub-list for extension type_name
+	73,  // [73:73] is the sub-list for extension extendee
+	0,   // [0:73] is the sub-list for field type_name
 }
 
 func init() { file_streambus_v1_streambus_proto_init() }
@@ -7392,14 +7407,14 @@ func file_streambus_v1_streambus_proto_init() {
 	}
 	file_streambus_v1_streambus_proto_msgTypes[44].OneofWrappers = []any{}
 	file_streambus_v1_streambus_proto_msgTypes[50].OneofWrappers = []any{}
-	file_streambus_v1_streambus_proto_msgTypes[109].OneofWrappers = []any{}
+	file_streambus_v1_streambus_proto_msgTypes[110].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_streambus_v1_streambus_proto_rawDesc), len(file_streambus_v1_streambus_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   110,
+			NumMessages:   111,
 			NumExtensions: 0,
 			NumServices:   6,
 		},

@@ -160,6 +160,8 @@ pub struct Offsets {
     pub topic_id: ::prost::alloc::string::String,
     #[prost(btree_map = "uint32, int64", tag = "2")]
     pub next: ::prost::alloc::collections::BTreeMap<u32, i64>,
+    #[prost(btree_map = "uint32, int64", tag = "3")]
+    pub compacted: ::prost::alloc::collections::BTreeMap<u32, i64>,
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct SubscribeRequest {

@@ -3,10 +3,11 @@
  * Runs on: main. Touches: the call's subscriptions.
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import type { Offsets } from '#core/client/resume-token.js'
 import type { WrittenStart } from '#core/client/start-text.js'
 import { earliestOffset } from '#core/client/subscription.js'
 import type { TopicImage } from '#core/cluster/metadata/metadata-image.js'
-import { eachOf, placesOf, readStart } from '#core/frontend/http/records/partition-ranges.js'
+import { compactedOffsetsOf, eachOf, placesOf, readStart } from '#core/frontend/http/records/partition-ranges.js'
 import {
   RecordService,
   type Start,
@@ -33,11 +34,20 @@ export const subscribe = method(RecordService.method.subscribe, async (call) => 
   const deliveries = new Deliveries(call)
   deliveries.requireSpace(partitions.length, readFewer)
   const hasEnds = Object.keys(ends).length > 0
-  const places = (await placesOf(call, topic, partitions, startOf(call, topic, request.start))).map((place) => {
+  const start = startOf(call, topic, request.start)
+  const places = (await placesOf(call, topic, partitions, start)).map((place) => {
     return { ...place, endOffset: hasEnds ? numberOf('an end', ends[place.partition] ?? 0) : place.endOffset }
   })
+  const compacted = await compactedOffsetsOf(call, topic, places, start)
   call.send(SubscribeResponseSchema, {
-    kind: { case: 'started', value: { topicId: topic.topicId, next: byPartition(places, 'offset') } },
+    kind: {
+      case: 'started',
+      value: {
+        topicId: topic.topicId,
+        next: byPartition(places, 'offset'),
+        compacted: Object.fromEntries(Object.entries(compacted).map(([one, offset]) => [one, BigInt(offset)])),
+      },
+    },
     ends: untilEnd ? byPartition(places, 'endOffset') : {},
   })
 
@@ -57,6 +67,7 @@ export const subscribe = method(RecordService.method.subscribe, async (call) => 
       filter,
       lease: 0,
       nextOffset,
+      compactedOffset: compacted[partition],
       untilOffset,
       windowBytes: () => noEnd,
       sent,
@@ -79,7 +90,7 @@ export const subscribe = method(RecordService.method.subscribe, async (call) => 
 
 export function startOf(call: GrpcCall, topic: TopicImage, start: Start | undefined): WrittenStart {
   if (start?.kind.case !== 'offsets') return readStart(call, topic, 'from', start?.kind.value || 'earliest')
-  const { topicId, next } = start.kind.value
+  const { topicId, next, compacted } = start.kind.value
   if (topicId !== '' && topicId !== topic.topicId) {
     const remedy = 'The topic was deleted and created again. Start without these offsets.'
     throw new StreamBusError('UNKNOWN_TOPIC_ID', `the offsets belong to another topic called ${topic.name}`, { remedy })
@@ -88,9 +99,12 @@ export function startOf(call: GrpcCall, topic: TopicImage, start: Start | undefi
     if (topicId !== '') requireCurrent(call, topic, partition + 1)
     call.services.partitionNamed(call, topic.name, partition)
   }
-  return {
-    offsets: Object.fromEntries(Object.entries(next).map(([one, offset]) => [one, numberOf('an offset', offset)])),
-  }
+  const offsets = offsetsIn(next)
+  return Object.keys(compacted).length === 0 ? { offsets } : { offsets, compacted: offsetsIn(compacted) }
+}
+
+function offsetsIn(map: Record<number, bigint>): Offsets {
+  return Object.fromEntries(Object.entries(map).map(([one, offset]) => [one, numberOf('an offset', offset)]))
 }
 
 export function byPartition<Key extends string>(

@@ -10,8 +10,7 @@ import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { TopicImage } from '#core/cluster/metadata/metadata-image.js'
 import type { Receiver } from '#core/frontend/http/call.js'
 import { run } from '#core/frontend/http/run-operation.js'
-import { subscribe } from '#core/frontend/operations/subscribe.js'
-import { subscribeFiltered } from '#core/frontend/operations/subscribe-filtered.js'
+import { checkedSubscribe, checkedSubscribeFiltered } from '#core/frontend/operations/checked-subscribe.js'
 import { unsubscribe } from '#core/frontend/operations/unsubscribe.js'
 import type { Subscription } from '#core/frontend/reads/subscriptions.js'
 import { RecordBatchView, type RecordReader } from '#core/storage/log/record-batch.js'
@@ -31,6 +30,8 @@ export interface Feed {
   readonly lease: number
   /** The offset after what was sent. */
   nextOffset: number
+  /** If it is set, the feed fails rather than miss a deletion. */
+  readonly compactedOffset?: number | undefined
   /** Records from here on are left out. */
   readonly untilOffset: number
   /** While `nextOffset` is below it, a delivery has one record at most, and ends there. */
@@ -103,20 +104,22 @@ export class Deliveries implements Receiver {
   /** Starts at the feed's `nextOffset`. Errors go to the feed. */
   async add(feed: Feed): Promise<void> {
     const { call } = this
-    const { topic, partition, filter, nextOffset: offset } = feed
+    const { topic, partition, filter, nextOffset: offset, compactedOffset } = feed
     const following: Following = { feed, endOffset: 0, queuedBytes: 0 }
     const { partitionId } = topic.partitions[partition]!
     const request = {
       subscriptionId: call.newSubscriptionId(),
       partitionId,
       offset,
+      compactedOffset,
       creditBytes: 1,
       isAutomatic: true,
       filter,
     }
     this.byFeed.set(feed, following)
     try {
-      const { subscription, highWatermark } = await run(call, filter === '' ? subscribe : subscribeFiltered, request)
+      const operation = filter === '' ? checkedSubscribe : checkedSubscribeFiltered
+      const { subscription, highWatermark } = await run(call, operation, request)
       if (!this.isWanted(following)) return this.unsubscribe(subscription)
       following.subscription = subscription
       following.endOffset = highWatermark

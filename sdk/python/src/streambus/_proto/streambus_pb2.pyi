@@ -161,8 +161,15 @@ class Start(_message.Message):
     def __init__(self, offsets: _Optional[_Union[Offsets, _Mapping]] = ..., **kwargs) -> None: ...
 
 class Offsets(_message.Message):
-    __slots__ = ("topic_id", "next")
+    __slots__ = ("topic_id", "next", "compacted")
     class NextEntry(_message.Message):
+        __slots__ = ("key", "value")
+        KEY_FIELD_NUMBER: _ClassVar[int]
+        VALUE_FIELD_NUMBER: _ClassVar[int]
+        key: int
+        value: int
+        def __init__(self, key: _Optional[int] = ..., value: _Optional[int] = ...) -> None: ...
+    class CompactedEntry(_message.Message):
         __slots__ = ("key", "value")
         KEY_FIELD_NUMBER: _ClassVar[int]
         VALUE_FIELD_NUMBER: _ClassVar[int]
@@ -171,9 +178,11 @@ class Offsets(_message.Message):
         def __init__(self, key: _Optional[int] = ..., value: _Optional[int] = ...) -> None: ...
     TOPIC_ID_FIELD_NUMBER: _ClassVar[int]
     NEXT_FIELD_NUMBER: _ClassVar[int]
+    COMPACTED_FIELD_NUMBER: _ClassVar[int]
     topic_id: str
     next: _containers.ScalarMap[int, int]
-    def __init__(self, topic_id: _Optional[str] = ..., next: _Optional[_Mapping[int, int]] = ...) -> None: ...
+    compacted: _containers.ScalarMap[int, int]
+    def __init__(self, topic_id: _Optional[str] = ..., next: _Optional[_Mapping[int, int]] = ..., compacted: _Optional[_Mapping[int, int]] = ...) -> None: ...
 
 class SubscribeRequest(_message.Message):
     __slots__ = ("topic", "start", "partitions", "filter", "until_end", "ends")
