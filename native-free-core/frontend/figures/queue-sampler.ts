@@ -8,7 +8,7 @@ import { Grant } from '#core/coordinators/common/grant.js'
 import type { QueueSummary } from '#core/wire/protocol/queue-documents.js'
 import type { FrontEndServices } from '../front-end-services.js'
 import { brokerCaller } from '../groups/broker-caller.js'
-import { withCountedJobs } from '../queues/counted-jobs.js'
+import { withCountedJobs } from './counted-jobs.js'
 
 export interface QueueSample extends QueueSummary {
   /** -1 before the second sample. */

@@ -32,7 +32,7 @@ import type { BaseServices } from '../front-end-services.js'
 import { AsyncGate } from '../shards/async-gate.js'
 import type { BatchCache } from './batch-cache.js'
 import { checkQueueName, type CoordinatorLink, unknownQueue } from './coordinator-link.js'
-import { withCountedJobs } from './counted-jobs.js'
+import { withCountedJobs } from '../figures/counted-jobs.js'
 import type { QueueCaller } from './queues.js'
 import {
   letterTopicSetting as letterTopic,
