@@ -18,6 +18,8 @@ import {
   ReplyType,
   requestIdAt,
   RequestType,
+  UnreadReply,
+  UnreadRequest,
 } from '#core/threads/mailbox/shard-frames.js'
 import { floorIndex, floorUnitBytes, journalPositionsBytes } from '#core/storage/journal/journal-reader.js'
 import { assignBatch, batchRecordCount } from '#core/storage/log/record-batch.js'
@@ -166,7 +168,24 @@ export class FakeShard {
       }
       case RequestType.describe:
         return this.describe(requestId, partition)
+      case RequestType.unread:
+        return this.unread(requestId)
     }
+  }
+
+  /** Answers without counts, so the front end subtracts the offsets. */
+  private unread(requestId: number): void {
+    const { view, bodyPosition: at } = this.requests
+    const { countAt, offsetsAt, offsetBytes, partitionIdAt: idAt } = UnreadRequest
+    const { statesAt, stateBytes } = UnreadReply
+    const count = view.getUint32(at + countAt, true)
+    const replyAt = this.claim(ReplyType.unread, statesAt + count * stateBytes, requestId, 0)
+    for (let index = 0; index < count; index++) {
+      const partition = this.partitions.get(view.getUint32(at + offsetsAt + index * offsetBytes + idAt, true))
+      for (const [field, value] of [partition?.logStart ?? -1, partition?.end ?? -1, -1].entries())
+        this.replies.view.setFloat64(replyAt + statesAt + index * stateBytes + 8 * field, value, true)
+    }
+    this.replies.publish()
   }
 
   private claim(type: number, sizeBytes: number, requestId: number, code: number): number {
