@@ -73,6 +73,13 @@ export class CompactingTopic extends OneTopic {
     }
   }
 
+  /** Moves the records into segments, where they begin to age. */
+  settle(): void {
+    const { settler, journal } = this.broker.shards[0]!.shard
+    settler.settleUpTo(journal.committedPosition)
+    this.turns(80)
+  }
+
   age(minutes: number): void {
     this.broker.nowMs += minutes * minuteMs
   }

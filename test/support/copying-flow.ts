@@ -14,17 +14,20 @@ export class CopyingFlow {
   private readonly test: FlowTest
 
   constructor(value: Codec<any>) {
-    this.test = testFlow((app) => {
-      const input = app.from({ name: 'in', value })
-      const stored = input.process('own', {
-        eachRecord(one, state) {
-          state.set(one)
-          state.emit(state.get())
-        },
-      })
-      const streams = [input, input.keyBy('by', () => 'k'), stored, input.delay('wait', 0), input.map(rebuilt)]
-      for (const [index, stream] of streams.entries()) stream.to({ name: paths[index], value })
-    })
+    this.test = testFlow(
+      (app) => {
+        const input = app.from({ name: 'in', value })
+        const stored = input.process('own', {
+          eachRecord(one, state) {
+            state.set(one)
+            state.emit(state.get())
+          },
+        })
+        const streams = [input, input.keyBy('by', () => 'k'), stored, input.delay('wait', 0), input.map(rebuilt)]
+        for (const [index, stream] of streams.entries()) stream.to({ name: paths[index], value })
+      },
+      { encryption: false },
+    )
   }
 
   /** Returns the output of each path. */

@@ -86,6 +86,7 @@ describe('compaction', () => {
     const topic = new CompactingTopic(1, { 'min.compaction.lag.ms': minutes(60) })
     for (const age of [2, 60, 2, 2]) {
       topic.write([['key', 'value']])
+      topic.settle()
       topic.age(age)
     }
     topic.compact()
@@ -185,6 +186,7 @@ describe('compaction', () => {
 
   it('does not merge old records with new ones where retention applies', () => {
     const topic = filled({ 'cleanup.policy': 'compact,delete', 'retention.ms': minutes(100) })
+    topic.settle()
     topic.age(101)
     topic.writeSegments(1)
     topic.compact()

@@ -88,7 +88,7 @@ describe('a queue in the pipeline', () => {
       problem: "secret-0 can't be read",
       oldest: waited('secret', 1),
     })
-    const { problem, oldest } = visiblePartOf(queue, (topic) => topic !== 'secret')
+    const { problem, oldest } = visiblePartOf(queue, (_, topic) => topic !== 'secret')
     expect(problem).to.match(/^it can't read a topic/)
     expect(oldest).to.equal(null)
   })
