@@ -22,7 +22,10 @@ function expectCleanEnd(code: string): void {
       for await (const [message] of on(worker, 'message')) if (message === state) return worker
     }
     ${code}`
-  const { status, stderr } = spawnSync(process.execPath, ['--input-type=module', '-e', program], { encoding: 'utf8' })
+  const { status, stderr } = spawnSync(process.execPath, ['--input-type=module', '-e', program], {
+    encoding: 'utf8',
+    timeout: 60_000,
+  })
   expect(status, stderr).to.equal(0)
 }
 

@@ -3,7 +3,15 @@
  * Runs on: a worker thread.
  */
 import { type MessagePort, parentPort, workerData } from 'node:worker_threads'
-import { brotliCompressSync, brotliDecompressSync, createGzip, gunzip, gunzipSync, gzipSync } from 'node:zlib'
+import {
+  brotliCompressSync,
+  brotliDecompressSync,
+  createBrotliDecompress,
+  createGzip,
+  gunzip,
+  gunzipSync,
+  gzipSync,
+} from 'node:zlib'
 import { guardZlib } from '#workers/shared/guard-zlib.js'
 
 guardZlib()
@@ -17,14 +25,16 @@ const uses = {
 }
 
 export default function run({ use, port }: { use: keyof typeof uses; port: MessagePort }) {
-  // Node.js sets this field between the two.
-  Object.defineProperty(Object.prototype, '_writeState', {
-    set(value) {
-      Object.defineProperty(this, '_writeState', { value })
+  for (const stream of [createGzip(), createBrotliDecompress()]) {
+    const handles = Object.getPrototypeOf(stream._handle)
+    const { init } = handles
+    handles.init = function (...args) {
       port.postMessage('between')
       Atomics.wait(workerData?.gate ?? new Int32Array(new SharedArrayBuffer(4)), 0, 0, workerData?.gate ? 60_000 : 200)
-    },
-  })
+      return init.apply(this, args)
+    }
+    stream.close()
+  }
   for (;;) uses[use]()
 }
 
