@@ -244,6 +244,7 @@ describe('command line with a broker', function () {
         'cleanup.policy=compact',
         '--config',
         'retention.ms=1s',
+        '--yes',
       ])
       expect(compacted.stderr).to.include('Retention has no effect with cleanup.policy=compact')
       expect(await succeed(['topic', 'delete', 'life', '--yes'])).to.equal('deleted topic life\n')

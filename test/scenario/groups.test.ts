@@ -214,6 +214,8 @@ describe('consumer groups on a broker', () => {
     expect(partitions.map(({ topic, partition, lagRecords }) => [topic, partition, lagRecords])).to.deep.equal([
       ['orders', 0, 0],
       ['orders', 1, 2],
+      ['orders', 2, 0],
+      ['orders', 3, 0],
     ])
     expect(partitions[0]!.lagMs).to.equal(0)
     expect(partitions[1]!.lagMs).to.be.within(60_000, 90_000)

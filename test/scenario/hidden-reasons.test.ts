@@ -115,7 +115,9 @@ describe('the reasons of failures', () => {
       Buffer.from((await askBroker(ann, 'OpenQueue', opening)).json).toString(),
       await http.ok('PATCH /v1/queues/orders', { settings: { 'share.delivery.count.limit': '3' } }),
       await grpc.ask('DescribeQueue', { queue: 'orders' }),
-      await kafka.ask('DescribeConfigs', { resources: [{ resourceType: 32, resourceName: 'orders' }] }),
+      await kafka.ask('DescribeConfigs', {
+        resources: [{ resourceType: 32, resourceName: 'orders', configurationKeys: null }],
+      }),
     ]
     kafka.close()
     grpc.close()

@@ -286,7 +286,7 @@ describe('work queues', () => {
     expect(await queue.redrive()).to.deep.equal({ sent: 0, missing: 1 })
     // This ends the scan that waits at the end of the log.
     await queue.add(4)
-    expect((await untilCounts(queue, { expired: 1 })).warnings.join()).to.contain('deleted 1 of its jobs')
+    expect((await untilCounts(queue, { expired: 1 })).warnings.join()).to.contain('lost 1 of its unfinished jobs')
     expect((await fixture.take(queue, { maxJobs: 5 })).map(({ text }) => text)).to.deep.equal(['3', '4'])
     expect(await queue.redrive({ toTopic: true })).to.deep.equal({ sent: 1, missing: 0 })
     expect((await fixture.take(queue))[0]).to.include({ text: '1', offset: 4 })

@@ -33,6 +33,6 @@ describe('a connector that calls a webhook', () => {
       'streambus-key': '%C3%A9%0D%0Ax%3A%20y',
       authorization: 'Bearer abc',
     })
-    expect(worker.stderr).to.contain('can see the secret').and.not.contain(secret)
+    expect(worker.stderr).to.contain('running').and.not.contain(secret)
   })
 })

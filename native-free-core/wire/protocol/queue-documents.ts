@@ -55,7 +55,7 @@ export interface QueueSummary extends JobCounts, JobTotals {
   readonly isEstimate: boolean
   /** Otherwise `waiting` is an upper bound. */
   readonly isExact: boolean
-  /** Its first unfinished job is older than the topic's retention, so the topic keeps that job and all later records. */
+  /** Its first unfinished job is older than the topic's retention, so that job and all later records stay. */
   readonly holdsRetention: boolean
   /** Why its dead letters can't be stored or its topic can't be read. Empty if all is well. */
   readonly problem: string

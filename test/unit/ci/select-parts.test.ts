@@ -53,7 +53,7 @@ describe('the selection of CI', () => {
   it('has an occasional part when its own files have changed', () => {
     expect(selected(['tools/executable/build.mjs'])).to.deep.equal([...always, 'executable'])
     expect(selected(['test/simulation/sets/set-canaries.ts'])).to.include('canaries')
-    expect(selected(['package-lock.json'])).to.have.members([...ordinary, 'nodes', 'packages', 'executable'])
+    expect(selected(['package-lock.json'])).to.have.members([...ordinary, 'packages', 'executable'])
   })
 
   it('has a real Kubernetes when the operator or deploy/ has changed', () => {

@@ -29,8 +29,9 @@ const encoded = (part: unknown) => Buffer.from(JSON.stringify(part)).toString('b
 
 /** As docs/using/tickets.md describes it for other languages. */
 function signByHand(changes: object, head: object = {}, secret = `streambus ticket key ${token}`): string {
-  const d = createHash('sha256').update(secret).digest('base64url')
-  const key = createPrivateKey({ format: 'jwk', key: { kty: 'OKP', crv: 'Ed25519', d, x: ticketKey } })
+  const seed = createHash('sha256').update(secret).digest('hex')
+  const pkcs8 = Buffer.from(`302e020100300506032b657004220420${seed}`, 'hex')
+  const key = createPrivateKey({ format: 'der', type: 'pkcs8', key: pkcs8 })
   const claims = { topic: 'streams', prefix: 'a/', may: ['read'], sub: 'ada', exp: Date.now() / 1000 + 600 }
   const header = encoded({ alg: 'EdDSA', typ: 'JWT', kid: ticketKey, ...head })
   const signed = `${header}.${encoded({ ...claims, ...changes })}`

@@ -99,7 +99,16 @@ describe('top', () => {
       expect(model.view()[0]!.lag).to.be.NaN
       model.add(topicAt('t0', 2, 150), sampleAt(2, { subscribed }), 3000)
       expect(model.view()).to.deep.equal([
-        { name: 't0', partitions: 2, recordsPerSecond: 50, records: 300, sizeBytes: 30_000, subscriptions: 3, lag: 80 },
+        {
+          name: 't0',
+          partitions: 2,
+          recordsPerSecond: 50,
+          records: 300,
+          isExact: true,
+          sizeBytes: 30_000,
+          subscriptions: 3,
+          lag: 80,
+        },
       ])
     })
 

@@ -2,7 +2,7 @@
  * Answers of a broker, made up, for the tests of `top`.
  * Runs on: the test process.
  */
-import type { TopicDescription } from '#src/client/index.js'
+import type { CountedTopic } from '#src/cli/top/topic-model.js'
 import { readStatus, type StatusSample } from '#src/cli/top/status-sample.js'
 
 const bounds = [0.001, 0.002, 0.005, 0.01]
@@ -70,7 +70,7 @@ export function sampleAt(
   })
 }
 
-export function topicAt(name: string, partitionCount: number, highWatermark: number, firstId = 1): TopicDescription {
+export function topicAt(name: string, partitionCount: number, highWatermark: number, firstId = 1): CountedTopic {
   const partitions = Array.from({ length: partitionCount }, (_, partition) => ({
     partition,
     partitionId: firstId + partition,
@@ -81,5 +81,5 @@ export function topicAt(name: string, partitionCount: number, highWatermark: num
     segmentCount: 1,
     shard: 0,
   }))
-  return { name, topicId: '', configs: {}, partitions }
+  return { name, topicId: '', configs: {}, partitions, records: partitionCount * highWatermark, isExact: true }
 }
