@@ -208,6 +208,8 @@ describe('consumer groups on a broker', () => {
     for (let count = 0; count < 3; count++)
       await producer.send({ topic: 'orders', partition: 1, value: 'x', timestampMs })
     await producer.close()
+    // Those of an earlier test would be as far behind, and the metrics have room for only a few groups.
+    for (const { group } of await admin.admin().listGroups({ prefix: 'g' })) await admin.admin().deleteGroup(group)
     await admin.close()
     await commit('behind', [offset(0, 50), offset(1, 1)])
     const { partitions } = await client.ask('GroupLag', { group: 'behind' })
