@@ -10,12 +10,14 @@ export function canAsk(): boolean {
   return process.stdin.isTTY && process.stderr.isTTY
 }
 
+export function needsYes(action: string, note = ''): StreamBusError {
+  const remedy = `To ${visibleInLine(action)}, add --yes. ${visibleInLine(note)}`.trim()
+  return new StreamBusError('USAGE', 'nothing was done', { remedy })
+}
+
 /** Throws USAGE unless the answer is yes. `action` reads like "delete topic orders", and `note` is a sentence. */
 export async function confirm(action: string, note = ''): Promise<void> {
-  if (!canAsk()) {
-    const remedy = `To ${visibleInLine(action)}, add --yes. ${visibleInLine(note)}`.trim()
-    throw new StreamBusError('USAGE', 'nothing was done', { remedy })
-  }
+  if (!canAsk()) throw needsYes(action, note)
   const question = `${action}? ${note}`.trim()
   const prompt = createInterface({ input: process.stdin, output: process.stderr })
   const abort = new AbortController()
@@ -24,5 +26,5 @@ export async function confirm(action: string, note = ''): Promise<void> {
   const answer = await prompt.question(`${visibleInLine(question)} [y/N] `, { signal: abort.signal }).catch(() => '')
   prompt.close()
   if (/^y(es)?$/i.test(answer.trim())) return
-  throw new StreamBusError('USAGE', 'nothing was done', { remedy: 'Answer y, or use --yes.' })
+  throw new StreamBusError('USAGE', 'nothing was done', { remedy: 'To go ahead, answer y.' })
 }

@@ -3,13 +3,12 @@
  * Runs on: main. Touches: stdout, stderr; asks on a terminal.
  */
 import type { ArchiveProblem, PointSummary, RestoreProgress } from '#core/archive/archive-api.js'
-import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { bytesText, countText, percentText } from '#core/base/text/quantities.js'
 import { visibleInLine } from '#core/base/text/safe-text.js'
 import { coloursFor } from '#src/terminal/colours.js'
 import { problemLines } from '../cluster/cluster-lines.js'
 import { withTyped } from '../command-line-remedies.js'
-import { canAsk, confirm } from '../confirm.js'
+import { canAsk, confirm, needsYes } from '../confirm.js'
 import type { Invocation } from '../environment.js'
 import { countOf, printJson, printLine } from '../output.js'
 
@@ -67,5 +66,5 @@ export async function approve(
   if (yes) return
   if (canAsk() && !invocation.isJson) return confirm(question)
   if (invocation.isJson) printJson({ ...plan, done: false })
-  throw new StreamBusError('USAGE', 'nothing was done', { remedy: `To ${question}, add --yes.` })
+  throw needsYes(question)
 }

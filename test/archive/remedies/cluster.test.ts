@@ -90,7 +90,7 @@ describe('the remedies of a cluster', () => {
     await loseBroker()
     await cluster.replaceDisk(2)
     await cluster.ready()
-    const recovered = await follow(', add --yes.', await type(one, 'cluster recover-set', 2), {
+    const recovered = await follow('…, add --yes', await type(one, 'cluster recover-set', 2), {
       adding: '--yes',
     })
     await until(async () => (await run(`--server ${addressOf(one)} cluster status`)).exitCode === 0)
