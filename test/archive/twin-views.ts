@@ -149,10 +149,16 @@ async function checkLookUp(twins: TwinTopics, name: Name, timeMs: number, { log,
 /** The lag in time is an estimate, which may be unknown, but never counts from 1970. */
 async function compareLags(twins: TwinTopics, offset: number): Promise<void> {
   const { admin } = twins.one
+  const lags: { lagRecords: number; isExact: boolean }[] = []
   await twins.both(async (topic) => {
     await admin.resetOffsets(topic, offset, { topic })
-    const [{ committedOffset, lagRecords, lagMs }] = (await admin.describeGroup(topic)).partitions
+    const [{ committedOffset, lagRecords, lagMs, isExact }] = (await admin.describeGroup(topic)).partitions
     expect(lagMs, `the lag in ms at ${offset} in ${topic}`).to.be.within(-1, 30 * 86_400_000)
-    return { committedOffset, lagRecords }
-  }, `the lag at ${offset}`)
+    lags.push({ lagRecords, isExact })
+    return committedOffset
+  }, `the position at ${offset}`)
+  // Records that are only in the archive get an upper bound, which says so.
+  for (const exact of lags.filter(({ isExact }) => isExact))
+    for (const { lagRecords } of lags)
+      expect(lagRecords, `the lag at ${offset}: ${JSON.stringify(lags)}`).to.be.at.least(exact.lagRecords)
 }

@@ -150,11 +150,11 @@ describe('a broker whose clock is set', () => {
     await client.admin().createTopic({ name: 'drafts', partitions: 1, configs: { kind: 'streams' } })
     expect([await ask('PUT', 'kept', hour), await ask('PUT', 'replaced', hour)]).to.deep.equal([201, 201])
     await restart(8 * dayMs)
-    expect([await ask('GET', 'kept'), await ask('PUT', 'replaced', hour)]).to.deep.equal([404, 201])
+    expect([await ask('GET', 'kept'), await ask('PUT', 'replaced', hour)]).to.deep.equal([404, 503])
     const soon = { 'stream-expires-at': new Date(Date.now() + 8 * dayMs + 200).toISOString() }
     expect(await ask('PUT', 'dated', soon)).to.equal(201)
     await until(async () => (await ask('HEAD', 'dated')) === 404)
     await restart(0)
-    expect(await ask('GET', 'kept')).to.equal(200)
+    expect([await ask('GET', 'kept'), await ask('GET', 'replaced')]).to.deep.equal([200, 200])
   })
 })

@@ -433,12 +433,14 @@ describe('a migration', () => {
   }
 
   it('warns if the target forgets offsets sooner than the source', async () => {
-    const configs = [{ name: 'offsets.retention.minutes', value: '64800' }]
-    const ask = async () => ({ results: [{ errorCode: 0, configs }] })
-    // Only the fields that the check reads.
-    const patient = { name: 'Kafka', brokers: source.brokers, ask } as unknown as KafkaCluster
-    expect(await offsetRetentionWarnings(routeOf('*'), 1)).to.deep.equal([])
-    expect((await offsetRetentionWarnings(routeOf('*', { source: patient }), 1)).join())
+    const keeping = (name: string, value: string) => {
+      const ask = async () => ({ results: [{ errorCode: 0, configs: [{ name: 'offsets.retention.minutes', value }] }] })
+      // Only the fields that the check reads.
+      return { name, brokers: source.brokers, ask } as unknown as KafkaCluster
+    }
+    const [patient, hasty] = [keeping('Kafka', '64800'), keeping('StreamBus', '10080')]
+    expect(await offsetRetentionWarnings(routeOf('*', { source: patient }), 1)).to.deep.equal([])
+    expect((await offsetRetentionWarnings(routeOf('*', { source: patient, target: hasty }), 1)).join())
       .to.include('after 7 d')
       .and.include('offsetsRetentionMs: 3888000000')
   })

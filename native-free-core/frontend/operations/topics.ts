@@ -7,7 +7,7 @@ import { missingOfTopic } from '#core/client/missing-partitions.js'
 import * as codecs from '#core/wire/protocol/codecs.generated.js'
 import { keepLetters } from '../admission/letter-topics.js'
 import { configs, configsOf, integer, optional, topic } from '../requests/json-rules.js'
-import { recordOf } from '../requests/operation-texts.js'
+import { recordOf, unknownTopic } from '../requests/operation-texts.js'
 import { partitionInfosOf } from '../requests/partition-leaders.js'
 import type { FrontEndServices } from '../front-end-services.js'
 import type { Sender } from '../shards/sender.js'
@@ -77,7 +77,8 @@ export const keepDeadLetters: Operation<codecs.KeepDeadLettersRequest, Nothing> 
   write: writeNothing,
   async run(services, caller, { name }) {
     services.admission.admit(caller, 'KeepDeadLetters', name)
-    await keepLetters(services, caller, services.topicNamed(caller, name).name)
+    if (services.context.cluster.image().topicByName(name) === undefined) throw unknownTopic(name)
+    await keepLetters(services, caller, name)
     return {}
   },
 }

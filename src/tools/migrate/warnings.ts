@@ -50,12 +50,15 @@ export async function sourceWarnings(
   return [...(held.length === 0 ? [] : [open]), ...beyond.values()]
 }
 
+/** What StreamBus reports unless it has offsetsRetentionMs. */
+const foreverMinutes = 36_500 * 24 * 60
+
 /** A group that rarely runs loses its position if the target expires offsets sooner than the source. */
 export async function offsetRetentionWarnings(route: Route, groupCount: number): Promise<string[]> {
   const { source, target, keepsOffsets } = route
   const key = 'offsets.retention.minutes'
   const [before, after] = await Promise.all([brokerSettingOf(source, key), brokerSettingOf(target, key)])
-  if (typeof after !== 'string') return []
+  if (typeof after !== 'string' || Number(after) >= foreverMinutes) return []
   const span = (minutes: string): string => spanText(Number(minutes) * 60_000)
   const what = `${target.name} forgets the offsets of an unused group after ${span(after)}`
   if (StreamBusError.is(before) && groupCount > 0)
