@@ -40,6 +40,8 @@ export class LeapFinder {
   }
   /** The journal's memory is searched below this offset. */
   private memoryOffset = 0
+  /** The end of the gap with which the local log begins. A restore leaves one for records that stay in the archive. */
+  private fillerEnd = 0
 
   constructor(partition: Partition) {
     this.partition = partition
@@ -59,7 +61,8 @@ export class LeapFinder {
     let sum = 0
     for (const [start, end] of this.leaps) {
       if (end <= this.partition.visibleStart) this.leaps.delete(start)
-      sum += Math.max(0, Math.min(end, endOffset) - Math.max(start, fromOffset))
+      const emptyFrom = start < this.fillerEnd ? Math.max(start, this.partition.logStartOffset) : start
+      sum += Math.max(0, Math.min(end, endOffset) - Math.max(emptyFrom, fromOffset))
     }
     return sum
   }
@@ -98,6 +101,8 @@ export class LeapFinder {
     const own = { bytes: stretchBudgetBytes }
     let [offset, sum] = [fromOffset, 0]
     const note = (start: number, end: number): void => {
+      if (start < end && start <= Math.max(this.fillerEnd, this.partition.logStartOffset))
+        this.fillerEnd = Math.max(this.fillerEnd, end)
       if (end - start < markerLeap) return
       sum += end - start
       if (this.leaps.size < maxLeaps && !this.overlaps(start, end)) this.leaps.set(start, end)
