@@ -61,7 +61,8 @@ export class Stage {
 
   /** Starts a worker on the records of test/vectors/connect. */
   startStored = async (format: number, values: object): Promise<void> => {
-    const [facts] = await this.sql(`SELECT lsn, 'items'::regclass::oid AS table, system_identifier AS system
+    const [facts] = await this.sql(`SELECT lsn, 'items'::regclass::oid AS table, system_identifier AS system,
+      (SELECT oid FROM pg_constraint WHERE conrelid = 'items'::regclass AND contype = 'p') AS key
       FROM pg_create_logical_replication_slot('stored', 'pgoutput'), pg_control_system()`)
     const all = { ...facts, ...values, name: this.name, url: this.postgres.url(this.name) }
     const text = readFileSync(`test/vectors/connect/format-${format}.txt`, 'utf8').replace(

@@ -48,7 +48,9 @@ export class Jobs implements Subject {
   }
 
   async check(client: Client) {
-    const valuesOf = async (topic: string) => (await readAll(client, topic)).map((record) => record.json())
+    // Finished jobs may expire during the read.
+    const valuesOf = async (topic: string) =>
+      (await readAll(client, topic, { whenOutOfRange: 'earliest' })).map((record) => record.json())
     const stored = await valuesOf(this.options.topic ?? this.name)
     expect(stored, `the unfinished jobs of ${this.name}`).to.include.members([...this.waiting.keys()])
     if (this.dead.length === 0) return

@@ -15,8 +15,8 @@ export interface Subject {
   finish?(client: Client): Promise<unknown>
 }
 
-export function readAll(client: Client, topic: string): Promise<ConsumedRecord[]> {
-  return Array.fromAsync(client.consumer({ topic, from: 'earliest', untilEnd: true }).records())
+export function readAll(client: Client, topic: string, options = {}): Promise<ConsumedRecord[]> {
+  return Array.fromAsync(client.consumer({ topic, from: 'earliest', untilEnd: true, ...options }).records())
 }
 
 /** Applies the records of a table to a copy of it. */

@@ -72,7 +72,7 @@ export class Reporter {
     const what = `got ${count} ${count === 1 ? 'record' : 'records'} too late for a window or a join`
     this.warn(
       what,
-      `They are in ${this.name}.STEP.late, or in the step's own late topic. Raise its grace to count them.`,
+      `They are in that step's late topic, by default ${this.name}.<step>.late. Raise the step's grace to count them.`,
     )
   }
 }
