@@ -46,14 +46,14 @@ async function checkGrowth(services: BaseServices, { name, configs, partitions }
     const { logStartOffset, highWatermark } = await services.questions.describe(partitionId)
     if (highWatermark === logStartOffset) continue
     const what = `topic ${name} is compacted and has records, and more partitions would split the history of its keys`
-    throw new StreamBusError('INVALID_PARTITIONS', what, { remedy: 'Copy it to a new topic with more partitions.' })
+    throw new StreamBusError('INVALID_PARTITIONS', `${what}; copy it to a larger topic`)
   }
   const needs = hasQueues(image) ? (await Promise.all(askForNeeds(services, image))).flat() : []
   if (!needs.some(({ partitionId, isOrdered }) => isOrdered && partitionId === partitions[0]!.partitionId)) return
   const what = `a queue runs the jobs of ${name} in order by key, and more partitions would let new jobs pass old ones`
-  throw new StreamBusError('INVALID_PARTITIONS', what, {
-    remedy: 'Let the queue finish its jobs, and set queue.order=none while you add the partitions.',
-  })
+  // Clients get only the message, so it has the advice.
+  const advice = 'Let the queue finish its jobs, and set queue.order=none while you add the partitions'
+  throw new StreamBusError('INVALID_PARTITIONS', `${what}. ${advice}`)
 }
 
 async function checkPlaces(services: BaseServices, topic: TopicImage): Promise<void> {
@@ -66,9 +66,8 @@ async function checkPlaces(services: BaseServices, topic: TopicImage): Promise<v
       const offset = await findMisplaced(services, partitionId, from, rules)
       if (offset === undefined) continue
       const what = `reads would look for the key of record ${partition}:${offset} in another partition`
-      throw new StreamBusError('INVALID_CONFIG', `topic ${topic.name} can't get a key index: ${what}`, {
-        remedy: 'It has got more partitions, or its producers choose them in another way. Copy it to a new topic.',
-      })
+      const advice = 'Copy it to a new topic that has the index'
+      throw new StreamBusError('INVALID_CONFIG', `topic ${topic.name} can't get a key index: ${what}. ${advice}`)
     }
   }
 }

@@ -17,7 +17,7 @@ export interface KeyEntry<Value> {
 export interface PutOptions extends CallOptions {
   /**
    * Write only if the key's current value has this offset or, with null, only if the key has no value. Otherwise the
-   * call fails with KEY_CHANGED.
+   * call fails with KEY_CHANGED. Undefined is an error: leave the option out to write in any case.
    */
   readonly ifOffset?: number | null | undefined
 }

@@ -68,8 +68,18 @@ describe('a destructive command without a terminal', () => {
     ])
       await done(`topic alter kept --config ${entry}`)
     await one.admin.createTopic({ name: 'empty' })
-    await done('topic alter empty --config retention.ms=30')
+    await done('topic alter empty --config retention.ms=30ms')
     expect((await run('topic alter kept --config retention.ms=soon')).stderr).to.contain('retention.ms is "soon"')
+  })
+
+  it('refuses a tiny retention without a unit, and says when keys begin to expire', async () => {
+    await done('topic create table --config key.index=latest')
+    for (const command of ['create monthly', 'alter table']) {
+      const { exitCode, stderr } = await run(`topic ${command} --config retention.ms=30`)
+      expect(stderr).to.contain('after 30 milliseconds').and.contain('30d')
+      expect(exitCode).to.equal(2)
+    }
+    expect((await run('topic alter table --config retention.ms=30d')).stderr).to.contain('A key now expires')
   })
 
   it('counts the records that are only in the archive when tiering ends', async () => {

@@ -69,6 +69,15 @@ describe('a table', () => {
     expect((await new HttpClient(broker.port).ok('GET /v1/topics/web/keys')).items).to.deep.equal([])
   })
 
+  it('refuses a conditional write whose offset is undefined', async () => {
+    await create('stock', { 'key.index': 'latest' })
+    const stock = client.topic('stock')
+    await stock.put('fig', 3)
+    const write = async () => stock.put('fig', 9, { ifOffset: undefined })
+    expect((await errorOf(write())).message).to.contain('ifOffset is undefined')
+    expect(await stock.get('fig')).to.equal(3)
+  })
+
   it('gets no index if its keys are in other partitions', async () => {
     await create('foreign')
     await client.producer().sendBatch(keys.map((key) => ({ topic: 'foreign', key, value: '1', partition: 0 })))
@@ -92,7 +101,7 @@ describe('a table', () => {
     const working = queue.work({ ...quiet, orderBy: 'key' }, () => {})
     await untilCounts(queue, { done: 1 })
     const error = await errorOf(client.admin().addPartitions('ordered', { partitions: 64 }))
-    expect(error.message).to.contain('in order by key')
+    expect(error.message).to.contain('in order by key').and.contain('queue.order=none')
     await queue.configure({ 'queue.order': 'none' })
     await client.admin().addPartitions('ordered', { partitions: 64 })
     await Promise.all([queue.close(), working])

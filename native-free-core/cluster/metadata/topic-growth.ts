@@ -24,9 +24,7 @@ export function growthOf(image: MetadataImage, { name, partitions, assignment }:
   const { kind } = topic.configs
   if (keyIndexModeOf(topic.configs) !== 'none') {
     const what = `with more partitions its ${kind === 'streams' ? 'streams' : 'keys'} could no longer be found`
-    throw new StreamBusError('INVALID_PARTITIONS', `topic ${name}: ${what}`, {
-      remedy: 'Copy it to a new topic with more partitions.',
-    })
+    throw new StreamBusError('INVALID_PARTITIONS', `topic ${name}: ${what}; copy it to a larger topic`)
   }
   const present = topic.partitions.length
   if (partitions <= present) {

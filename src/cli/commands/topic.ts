@@ -42,6 +42,7 @@ export interface CreateOptions {
 export async function createTopic(invocation: Invocation, name: string, options: CreateOptions): Promise<void> {
   const { partitions, replicationFactor, config = {} } = options
   refuseUnknownEntries(Object.keys(config))
+  refuseUnitlessRetention(config)
   try {
     const topic = { name, partitions, replicationFactor, configs: config }
     const { topicId, copies } = await withClient(invocation, async (client) => ({
@@ -70,6 +71,14 @@ function warnOfRetention(invocation: Invocation, entries: Entries, changed: Entr
     invocation,
     'Retention has no effect with cleanup.policy=compact. To delete old records too, use compact,delete.',
   )
+}
+
+/** Such a number was meant as days or hours. */
+function refuseUnitlessRetention({ 'retention.ms': text = '' }: Entries): void {
+  if (!/^[1-9]\d{0,2}$/.test(text)) return
+  throw new StreamBusError('USAGE', `retention.ms=${text} would delete records after ${text} milliseconds`, {
+    remedy: `Add the unit, such as ${text}d or ${text}h. If you mean it, write ${text}ms.`,
+  })
 }
 
 function refuseUnknownEntries(names: readonly string[]): void {
@@ -230,11 +239,18 @@ export async function alterTopic(
     const loss =
       hasEntries && !yes && (await withSuggestion(invocation, client, name, lossOfConfig(client, name, entries)))
     if (loss) await confirm(`delete ${totalText(loss)} of topic ${name} by ${loss.causes}`)
+    else if (!yes) refuseUnitlessRetention(config)
     if (hasEntries) await withSuggestion(invocation, client, name, admin.alterTopicConfig(name, entries))
     // The change is already made, so a failure to describe the topic only loses the warning.
     if (concernsKeys) {
       const { configs = {} } = (await admin.describeTopic(name, { partial: true }).catch(() => undefined)) ?? {}
       warnOfRetention(invocation, configs, config)
+      const isExpiring = configs['cleanup.policy'] !== 'compact' && (config['retention.ms'] ?? '-1') !== '-1'
+      if (isExpiring && (configs['key.index'] ?? 'none') !== 'none')
+        notice(
+          invocation,
+          'A key now expires unless it is written again in that time. Use --unset retention.ms to undo.',
+        )
     }
     if (partitions === undefined) return
     await withSuggestion(invocation, client, name, admin.addPartitions(name, { partitions }))
@@ -242,8 +258,9 @@ export async function alterTopic(
   printOutcome(invocation, `changed topic ${name}`, { topic: name, set: config, unset, partitions })
   warnOfIgnored(config)
   if (partitions === undefined || invocation.isJson) return
-  printStderr('Most keys now map to another partition. Running clients find the new partitions by themselves,')
-  printStderr('except those of StreamBus 0.9 or older: restart their consumers without a group, then their producers.')
+  printStderr(
+    'Most keys now map to another partition, so readers may get the new records of a key before its old ones.',
+  )
 }
 
 export async function deleteTopic(invocation: Invocation, name: string, { yes }: DestroyOptions): Promise<void> {

@@ -64,7 +64,8 @@ export function put<Value, Key>(
 ): Promise<{ offset: number }> {
   source.client.connection.checkOptions('put()', options, putNames)
   const { ifOffset, signal } = options
-  if (!Number.isSafeInteger(ifOffset ?? 0) || (ifOffset ?? 0) < 0) {
+  // An offset that turns out to be undefined must not make the write unconditional.
+  if ('ifOffset' in options && ifOffset !== null && !(Number.isSafeInteger(ifOffset) && ifOffset! >= 0)) {
     throw new StreamBusError('USAGE', `ifOffset is ${ifOffset}; use an entry's offset, or null for a new key`)
   }
   const expectedOffset = ifOffset === null ? mustBeAbsent : (ifOffset ?? noCondition)

@@ -157,11 +157,12 @@ export class Ledger {
     const owner = this.tableOf(table?.parentId) ?? table ?? this.position
     const gaps = (owner.gaps ??= [])
     const own = given.reason.slice(0, maxReasonLength)
-    // All lasting gaps have the same repair, so one can stand for the rest.
+    // All lasting gaps have the same repair, so one can stand for the rest. It still shows a fix that the repair needs.
+    const fix = given.fix && `${own}. ${given.fix}`
     const gap: TableGap =
       gaps.length < maxGapsOfTable || gaps.some(({ reason }) => reason === own)
         ? { ...given, reason: own }
-        : { ...given, reason: `${'sqlName' in owner ? owner.sqlName : 'the outbox'} has further gaps`, fix: undefined }
+        : { ...given, reason: `${'sqlName' in owner ? owner.sqlName : 'the outbox'} has further gaps`, fix }
     const same = gaps.find(({ reason }) => reason === gap.reason)
     if (same === undefined) {
       gaps.push(gap)
