@@ -22,12 +22,16 @@ describe("the PostgreSQL connector's healing", () => {
     expect(code, stdout + stderr).to.equal(0)
   }
 
-  it('sends the deletions of a TRUNCATE', async () => {
-    await start().logs('following')
-    await sql("TRUNCATE items; INSERT INTO items VALUES (2, 'b')")
-    expect(await records('items', 3)).to.deep.equal(['r id:1 - 1,a', 'c id:2 - 2,b', 'd id:1 1,a -'])
+  it('heals the TRUNCATE of a partition, and counts the rows that only the topic had', async () => {
+    await sql(`CREATE TABLE t (id int PRIMARY KEY) PARTITION BY RANGE (id); CREATE TABLE t0 PARTITION OF t DEFAULT;
+      INSERT INTO t VALUES (1)`)
+    await start({ tables: 't' }).logs('following')
+    await sql('TRUNCATE t0; INSERT INTO t VALUES (2)')
+    expect(await records('t', 3)).to.deep.equal(['r id:1 - 1', 'c id:2 - 2', 'd id:1 1 -'])
+    await stage.worker.logs('rows differed')
     await reaches('RUNNING')
     expect(stage.worker.stderr).to.contain('The connector sends what differs by itself')
+    expect(stage.worker.stderr).to.contain('done, 1 of 2 rows differed')
   })
 
   for (const [what, damage] of Object.entries({
@@ -63,7 +67,7 @@ describe("the PostgreSQL connector's healing", () => {
     await sql('ALTER TABLE items REPLICA IDENTITY FULL')
     const url = stage.postgres.url(stage.name).replace('postgres@', 'reader@')
     await start({ 'database.url': url, 'publication.name': 'own' }).logs('following')
-    await sql('REVOKE SELECT ON items FROM reader; TRUNCATE items')
+    await sql('REVOKE SELECT ON items FROM reader; ALTER TABLE items ADD n int DEFAULT 1')
     await stage.worker.logs('has failed, and is repeated later: permission denied')
     await sql("INSERT INTO items VALUES (2, 'b')")
     await records('items', 2)

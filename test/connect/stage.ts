@@ -44,7 +44,7 @@ export class Stage {
   stop = () => this.call('PUT', '/stop').then(() => this.reaches('STOPPED'))
   resume = () => this.call('PUT', '/resume')
 
-  start = (settings = {}): TestWorker => {
+  start = (settings = {}, env = {}): TestWorker => {
     const config = {
       'connector.class': 'postgres',
       'database.url': this.postgres.url(this.name),
@@ -56,6 +56,7 @@ export class Stage {
       this.broker.server,
       { [this.name]: { 'slot.name': this.name, ...config } },
       args,
+      env,
     ))
   }
 

@@ -15,6 +15,7 @@ import { type Begin, type Change, lsnOf, type Message, type Relation, type Row }
 import type { CopiedPart, FollowedTable, Sighting } from './position.js'
 import { isKeyUpTo } from './table-rows.js'
 import { type Format, type Origin, TableFormat } from './table-format.js'
+import { canEmptyTopic, emptyTopic, type Truncation } from './truncation.js'
 import { type ColumnType, encodingOf, formOf } from './values.js'
 
 /** The changes that are wanted. */
@@ -35,6 +36,7 @@ interface Route extends Window {
 }
 
 type RowChange = Change & { readonly kind: 'row' }
+type TruncateChange = Change & { readonly kind: 'truncate' }
 
 const maxSkippedPrefixes = 10
 const maxSightings = 100
@@ -53,6 +55,9 @@ export class ChangeRouter {
   private readonly typeNames = new Map<number, string>()
   /** PostgreSQL describes a partition right before its first change, which it sends under the root's id. */
   private described: Relation | undefined
+  private planned: Truncation[] = []
+  /** For the TRUNCATE that is next: whether each table that was tried has got all of its deletions. */
+  private readonly emptied = new Map<FollowedTable, boolean>()
   private hasWarnedOfMessages = false
   private readonly skippedPrefixes = new Set<string>()
 
@@ -102,6 +107,23 @@ export class ChangeRouter {
       this.sightPartition(route.table, described, begin)
     if (route.format === undefined) return this.prepare(route).then(() => this.writeRow(tx, route, change, begin, part))
     return this.writeRow(tx, route, change, begin, part)
+  }
+
+  /** If this returns true, commit the earlier changes, call `emptyTopics`, and ask again before `write`. */
+  planDeletions(change: TruncateChange, begin: Begin, number: number): boolean {
+    this.planned = change.tableIds.flatMap((id) => {
+      const route = this.routes.get(id)
+      if (route?.table === undefined || !isWithin(route, begin.lsn, number) || begin.lsn < route.fromLsn) return []
+      const { table, relation } = route
+      if (this.emptied.has(table) || !canEmptyTopic(this.task, this.ledger, table)) return []
+      return { table, relation, begin, lsn: change.lsn }
+    })
+    return this.planned.length > 0
+  }
+
+  async emptyTopics(): Promise<void> {
+    for (const truncation of this.planned)
+      this.emptied.set(truncation.table, await emptyTopic(this.task, this.ledger, this.database, truncation))
   }
 
   private aim(route: Route): void {
@@ -198,12 +220,7 @@ export class ChangeRouter {
     await this.output.write(tx, records.slice(wasCovered ? 0 : 2, isNowCovered ? 3 : 2), table)
   }
 
-  private async truncate(
-    tx: Transaction,
-    change: Change & { kind: 'truncate' },
-    begin: Begin,
-    number: number,
-  ): Promise<void> {
+  private async truncate(tx: Transaction, change: TruncateChange, begin: Begin, number: number): Promise<void> {
     const origin: Origin = { ...begin, lsn: change.lsn }
     for (const route of change.tableIds.flatMap((id) => this.routes.get(id) ?? [])) {
       const { table } = route
@@ -215,11 +232,12 @@ export class ChangeRouter {
       } else if (this.task.settings['skipped.operations'] === 'none') {
         if (route.format === undefined) await this.prepare(route)
         await this.output.write(tx, route.format!.recordsOf(undefined, undefined, origin), table)
-      } else {
+      } else if (!this.emptied.get(table)) {
         const reason = `${table.sqlName} was truncated, and its rows got no deletions`
         this.ledger.addRemoval(table, reason, this.ledger.isHealing(table))
       }
     }
+    this.emptied.clear()
   }
 
   private async prepare(route: Route): Promise<void> {

@@ -49,6 +49,8 @@ class ChangeStream {
   /** The transaction that PostgreSQL is sending, and how many of its changes have come. */
   private begin: Begin | undefined
   private seenChanges = 0
+  /** The next change, if it is a TRUNCATE that waits for its deletions. They are sent between two commits. */
+  private truncation: Message | undefined
   /** How far this stream has read; see Cursor. It never moves back. */
   private lsn: bigint
   private changes: number
@@ -82,7 +84,7 @@ class ChangeStream {
     this.replication.connection.once('replicationStart', () => this.confirm())
     try {
       while (!this.isOvertaken) {
-        await this.untilMessage()
+        await (this.truncation === undefined ? this.untilMessage() : this.router.emptyTopics())
         await this.ledger.commit((tx) => this.fill(tx))
       }
     } finally {
@@ -116,7 +118,10 @@ class ChangeStream {
     const startedMs = performance.now()
     router.refresh()
     for (;;) {
-      const message = this.messages.next()
+      const message = this.truncation ?? this.messages.next()
+      const mustWait = message?.kind === 'truncate' && router.planDeletions(message, this.begin!, this.seenChanges + 1)
+      this.truncation = mustWait ? message : undefined
+      if (mustWait) break
       if (message === undefined && this.begin === undefined) break
       const seenBefore = this.seenChanges
       const wait = message === undefined ? this.untilMessage() : this.apply(tx, message)

@@ -65,7 +65,7 @@ export class Comparison {
   /** The root is the first. */
   private readonly members: readonly Member[]
   private readonly formats: TableFormat[] = []
-  private readonly names: ReadonlySet<string>
+  private names: ReadonlySet<string>
   private readonly truncations = new Map<string, Stamp>()
   private readonly spill = new Spill()
 
@@ -94,6 +94,12 @@ export class Comparison {
         }
       }
     }
+  }
+
+  /** Takes the place of `readTables` for a table that had these columns, and no rows. */
+  assumeEmpty(format: TableFormat, columns: readonly { readonly name: string }[]): void {
+    this.formats.push(format)
+    this.names = new Set(columns.map(({ name }) => JSON.stringify(name)))
   }
 
   /** Reads all that is committed by now. */

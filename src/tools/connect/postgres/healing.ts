@@ -42,7 +42,7 @@ function isDue({ settings }: Task, ledger: Ledger, root: FollowedTable): boolean
 }
 
 /** Says what a recopy would do that the user may not want. */
-async function dangerOf(
+export async function dangerOf(
   { store, name, settings, signal }: Task,
   { topic }: FollowedTable,
 ): Promise<string | undefined> {

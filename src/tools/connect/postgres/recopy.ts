@@ -18,6 +18,7 @@ import { lsnOf } from './pgoutput.js'
 import { familyOf, type FollowedTable } from './position.js'
 import { readShapes } from './shape.js'
 import { standingGapsOf } from './survey.js'
+import type { Origin } from './table-format.js'
 import { beginSnapshot } from './table-rows.js'
 
 const maxPartLength = 4 << 20
@@ -62,7 +63,9 @@ export async function recopy(task: Task, ledger: Ledger, root: FollowedTable): P
     if (partitions === undefined || comparison!.rowCount > 0) await comparison!.readTopic({ sinceMs })
     const isWanted = ({ inTable, isMinor }: Difference): boolean =>
       partitions === undefined || (inTable !== undefined && !isMinor)
-    const count = await send(ledger, output, { root, lsn, isWanted, differences: comparison!.differences() })
+    const origin = { lsn: lsnOf(lsn), timeUs: Date.now() * 1000, transactionId: null }
+    const sending = { root, origin, writtenLsn: origin.lsn, isWanted, differences: comparison!.differences() }
+    const { count, deletedCount } = await sendDifferences(ledger, output, sending)
     await ledger.commit(() => {
       if (root.recopy?.id === request.id) root.recopy = undefined
       for (const table of family) ledger.release(table)
@@ -78,7 +81,7 @@ export async function recopy(task: Task, ledger: Ledger, root: FollowedTable): P
           'but a reader that adds rows up may have subtracted an old row that it never got',
       )
     }
-    task.log(`${what}: done, ${countText(count)} of ${countText(comparison!.rowCount)} rows differed`)
+    task.log(`${what}: done, ${countText(count)} of ${countText(comparison!.rowCount + deletedCount)} rows differed`)
   } catch (error) {
     if (!root.recopy?.isAutomatic || error instanceof AssertionError) throw error
     // Nobody has asked for this copy, so its failure must not stop the stream.
@@ -121,25 +124,32 @@ function finish(ledger: Ledger, members: readonly Member[], fromLsn: string): vo
 
 interface Sending {
   readonly root: FollowedTable
-  readonly lsn: string
+  readonly origin: Origin
+  /** See Position.writtenLsn. */
+  readonly writtenLsn: bigint
   readonly differences: AsyncIterable<Difference>
-  isWanted(difference: Difference): boolean
+  isWanted?(difference: Difference): boolean
 }
 
-async function send(ledger: Ledger, output: Output, { root, lsn, differences, isWanted }: Sending): Promise<number> {
-  const origin = { lsn: lsnOf(lsn), timeUs: Date.now() * 1000, transactionId: null }
-  let [count, length] = [0, 0]
+/** Commits the corrections in parts. `deletedCount` counts the rows that only the topic had. */
+export async function sendDifferences(
+  ledger: Ledger,
+  output: Output,
+  { root, origin, writtenLsn, differences, isWanted = () => true }: Sending,
+): Promise<{ count: number; deletedCount: number }> {
+  let [count, deletedCount, length] = [0, 0, 0]
   const part: Difference[] = []
   const commit = (): Promise<void> =>
     ledger.commit(async (tx) => {
       if (ledger.tableOf(root.id) !== root) throw new Error(`${root.sqlName} was replaced during its copy`)
       for (const { format, key, inTopic, inTable } of part.splice(0))
         await output.write(tx, format.correctionOf(key, inTopic ?? null, inTable ?? null, origin), root)
-      ledger.noteWritten(origin.lsn)
+      ledger.noteWritten(writtenLsn)
     })
   for await (const difference of differences) {
     if (!isWanted(difference)) continue
     count++
+    if (difference.inTable === undefined) deletedCount++
     part.push(difference)
     length += (difference.inTable?.length ?? 0) + (difference.inTopic?.length ?? 0) + 300
     if (length < maxPartLength) continue
@@ -147,5 +157,5 @@ async function send(ledger: Ledger, output: Output, { root, lsn, differences, is
     await commit()
   }
   await commit()
-  return count
+  return { count, deletedCount }
 }
