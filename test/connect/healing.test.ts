@@ -22,6 +22,24 @@ describe("the PostgreSQL connector's healing", () => {
     expect(code, stdout + stderr).to.equal(0)
   }
 
+  it('names the right table when a parent and its child have the same row, and no key (long)', async () => {
+    await sql(`CREATE TABLE p (n int); CREATE TABLE c () INHERITS (p);
+      ALTER TABLE p REPLICA IDENTITY FULL; ALTER TABLE c REPLICA IDENTITY FULL;
+      INSERT INTO p VALUES (1); INSERT INTO c VALUES (1)`)
+    await start({ tables: 'p' }).logs('following')
+    await records('p', 2)
+    await sql('ALTER TABLE p ADD m int DEFAULT 2')
+    await records('p', 6)
+    const consumer = stage.broker.client.consumer({ topic: `${stage.name}.public.p`, from: 'earliest', untilEnd: true })
+    const changes = await Array.fromAsync(consumer.records(), (record) => record.json())
+    expect(changes.slice(2).map(({ op, source }) => `${op} ${source.table}`)).to.have.members([
+      'd p',
+      'd c',
+      'r p',
+      'r c',
+    ])
+  })
+
   it('heals the TRUNCATE of a partition, and counts the rows that only the topic had', async () => {
     await sql(`CREATE TABLE t (id int PRIMARY KEY) PARTITION BY RANGE (id); CREATE TABLE t0 PARTITION OF t DEFAULT;
       INSERT INTO t VALUES (1)`)

@@ -2,7 +2,8 @@
  * Compares a table's rows with its topic, replayed by key, in bounded memory.
  * Runs on: main. Touches: that table and topic, a temporary file.
  *
- * Both go into one spill, as lines of fields between tabs. A row without a key is its own key, and is counted.
+ * Both go into one spill, as lines of fields between tabs. A row without a key is its own key, together with
+ * its table, and is counted.
  */
 import { setTimeout as delay } from 'node:timers/promises'
 import type { ConsumedRecord } from '#src/client/index.js'
@@ -64,6 +65,7 @@ export class Comparison {
   private readonly task: Task
   /** The root is the first. */
   private readonly members: readonly Member[]
+  private readonly memberByTable: ReadonlyMap<string, number>
   private readonly formats: TableFormat[] = []
   private names: ReadonlySet<string>
   private readonly truncations = new Map<string, Stamp>()
@@ -72,6 +74,9 @@ export class Comparison {
   constructor(task: Task, members: readonly Member[]) {
     this.task = task
     this.members = members
+    this.memberByTable = new Map(
+      members.map(({ table }, index) => [`${JSON.stringify(table.schema)}.${JSON.stringify(table.name)}`, index]),
+    )
     this.names = new Set(members.flatMap(({ shape }) => sentColumnsOf(shape).map(({ name }) => JSON.stringify(name))))
   }
 
@@ -89,7 +94,7 @@ export class Comparison {
             continue
           }
           const json = format.rowJson(row)
-          const wait = this.spill.add(`${format.keyJson(row) ?? this.ownKeyOf(json)}\trow\t${json}\t${index}`)
+          const wait = this.spill.add(`${format.keyJson(row) ?? this.ownKeyOf(json, index)}\trow\t${json}\t${index}`)
           if (wait !== undefined) await wait
         }
       }
@@ -146,8 +151,9 @@ export class Comparison {
   }
 
   /** Older records lack columns that were added since, and have others that were dropped. */
-  private ownKeyOf(json: string): string {
-    return `=${objectOf([...membersOf(json)].filter(([name, value]) => value !== 'null' && this.names.has(name)))}`
+  private ownKeyOf(json: string, member: number): string {
+    const columns = [...membersOf(json)].filter(([name, value]) => value !== 'null' && this.names.has(name))
+    return `=${member}${objectOf(columns)}`
   }
 
   private linesOf(record: ConsumedRecord, state: { isCounted: boolean }, counts: TopicChoice['counts']): string[] {
@@ -173,9 +179,11 @@ export class Comparison {
     }
     const place = `${partition}\t${timestampMs}\t${lsn}\t${table}`
     if (key !== null) return [`${key}\tput\t${after === 'null' ? '' : after}\t${place}`]
+    // The rows of a former child count as the root's.
+    const member = this.memberByTable.get(table) ?? 0
     return [
-      ...(before === 'null' ? [] : [`${this.ownKeyOf(before)}\tless\t${before}\t${place}`]),
-      ...(after === 'null' ? [] : [`${this.ownKeyOf(after)}\tmore\t${after}\t${place}`]),
+      ...(before === 'null' ? [] : [`${this.ownKeyOf(before, member)}\tless\t${before}\t${place}`]),
+      ...(after === 'null' ? [] : [`${this.ownKeyOf(after, member)}\tmore\t${after}\t${place}`]),
     ]
   }
 
@@ -210,8 +218,9 @@ export class Comparison {
   ): Generator<Difference> {
     const plain = { key, inTable, inTopic, columns: [], isMinor: false, format }
     if (key[0] === '=') {
+      const own = this.formats[Number.parseInt(key.slice(1), 10)]!
       const one = surplus > 0 ? { inTable: undefined } : { inTopic: undefined, inTable: inTable ?? inTopic }
-      for (let count = Math.abs(surplus); count > 0; count--) yield { ...plain, ...one, key: null }
+      for (let count = Math.abs(surplus); count > 0; count--) yield { ...plain, ...one, key: null, format: own }
     } else if (inTable === undefined || inTopic === undefined) {
       if (inTable !== inTopic) yield plain
     } else if (inTable !== inTopic) {
