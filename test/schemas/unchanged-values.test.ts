@@ -138,7 +138,7 @@ describe('values in the schema codecs (long)', function () {
       expect(() => codec.encode(value), reason).to.throw(reason)
     const encoded = hexOf(codec.encode({ labels: { __other__: 'a' } }))
     const forged = Buffer.from(encoded.replace(hexOf('other'), hexOf('proto')), 'hex')
-    expect(() => codec.decode(forged)).to.throw('has the key __proto__')
+    expect(Object.entries(codec.decode(forged).labels)).to.deep.equal([['__proto__', 'a']])
     expect(codec.decode(codec.encode({ text: '__proto__' }) as Uint8Array).text).to.equal('__proto__')
   })
 })
