@@ -5,14 +5,10 @@
 import { createInterface } from 'node:readline/promises'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { visibleInLine } from '#core/base/text/safe-text.js'
+import { needsYes } from './needs-yes.js'
 
 export function canAsk(): boolean {
   return process.stdin.isTTY && process.stderr.isTTY
-}
-
-export function needsYes(action: string, note = ''): StreamBusError {
-  const remedy = `To ${visibleInLine(action)}, add --yes. ${visibleInLine(note)}`.trim()
-  return new StreamBusError('USAGE', 'nothing was done', { remedy })
 }
 
 /** Throws USAGE unless the answer is yes. `action` reads like "delete topic orders", and `note` is a sentence. */
@@ -26,5 +22,5 @@ export async function confirm(action: string, note = ''): Promise<void> {
   const answer = await prompt.question(`${visibleInLine(question)} [y/N] `, { signal: abort.signal }).catch(() => '')
   prompt.close()
   if (/^y(es)?$/i.test(answer.trim())) return
-  throw new StreamBusError('USAGE', 'nothing was done', { remedy: 'To go ahead, answer y.' })
+  throw new StreamBusError('USAGE', 'nothing was done', { remedy: 'Answer y, or use --yes.' })
 }

@@ -9,7 +9,7 @@ import { followedIn, messagesIn, problemsOf } from './messages.js'
 const sources: Readonly<Record<string, RegExp>> = {
   'native-free-core/archive': /./,
   'workers/archive': /./,
-  'src/cli': /^confirm\.ts$/,
+  'src/cli': /^needs-yes\.ts$/,
   'src/cli/archive': /./,
   'src/cli/doctor': /./,
   'src/cli/commands': /^(backup|restore|region|doctor|recover-|cluster-recover-)/,
