@@ -51,8 +51,6 @@ export class TwinTopics {
   /** A restore or a standby has copied the offsets below it, without aborted records and markers. */
   copiedEnd = 0
   private bursts: Burst[] = []
-  /** The largest time since the last burst. Infinity stands for the time of the upload. */
-  private newestMs = 0
   private futureMs = 0
   /** No later point has an earlier time. */
   private pointMs = Date.now()
@@ -86,7 +84,6 @@ export class TwinTopics {
       this.futureMs = Math.max(this.futureMs, ...this.bursts.map(({ keptUntilMs }) => keptUntilMs))
       this.bursts = []
     }
-    this.newestMs = Infinity
     this.copiedEnd = await this.both((name) => this.offsetAt(name, ListTime.latest))
     await this.newProducer()
   }
@@ -169,7 +166,6 @@ export class TwinTopics {
 
   private note(offset: number, times: readonly number[], values: readonly string[], sizeBytes: number): Written[] {
     const batchMs = this.hasAppendTimes ? -1 : Math.max(...times)
-    this.newestMs = Math.max(this.newestMs, batchMs < 0 ? Infinity : batchMs)
     if (batchMs > Date.now()) this.futureMs = batchMs
     const added = times.map(
       (timeMs, index): Written => ({
@@ -230,7 +226,6 @@ export class TwinTopics {
     await work.catch((error: unknown) => (error === abort ? undefined : Promise.reject(error)))
     await producer.close()
     for (const record of own) record.fate = fate
-    this.newestMs = Infinity
     await until('the markers', async () => {
       const ends = await Promise.all(names.map(async (name) => (await this.one.admin.listOffsets(name, 'latest'))[0]))
       return ends.every(({ offset }) => offset > this.records.at(-1)!.offset)
@@ -250,8 +245,8 @@ export class TwinTopics {
       await this.point()
       return (await this.offsetAt('tiered', ListTime.earliestLocal)) === endOffset
     })
-    this.bursts.push({ endOffset, keptUntilMs: Math.max(this.futureMs, Math.min(this.newestMs, Date.now())) })
-    this.newestMs = this.futureMs = 0
+    this.bursts.push({ endOffset, keptUntilMs: Math.max(this.futureMs, Date.now()) })
+    this.futureMs = 0
   }
 
   async deleteBefore(offset: number): Promise<void> {
