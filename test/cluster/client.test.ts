@@ -118,38 +118,39 @@ describe('a client that knows one broker of a cluster', () => {
     })
   }
 
-  it('stores nothing twice when a frozen broker wakes after a delivery timeout', async () => {
+  it('stores nothing twice when a broker forwards old attempts after a delivery timeout', async () => {
     const topic = 'late'
     await observer.admin().createTopic({ name: topic, replicationFactor: 3 })
     const leader = cluster.brokers[(await inSync(topic))[0]!.leader]!
-    const frozen = cluster.brokers.find((broker) => broker !== leader)!
-    const relay = await LossyRelay.start(Number(frozen.server.split(':').at(-1)))
+    const forwarder = cluster.brokers.find((broker) => broker !== leader)!
+    const relay = await LossyRelay.start(Number(forwarder.server.split(':').at(-1)))
     const client = await connect({ servers: [relay.address, leader.server], discover: false })
     const producer = client.producer({ lingerMs: 0 })
     const send = (value: string) => producer.send({ topic, value }).catch((error) => error)
     try {
       await send('first')
       expect(client.server).to.contain(relay.address)
-      frozen.freeze()
+      // A frozen broker would delay them too, but after a long freeze it refuses them for lack of a leader.
+      relay.delayed = []
       const [slot] = producer.sender.slots
       const timedOut = send('timed out')
       producer.sender.sealAll()
       const behind = send('behind')
       await soon(() => slot!.producer.unfinished[1]?.state === 'in flight')
+      await soon(() => relay.delayedBytes > slot!.producer.unfinished.reduce((sum, one) => sum + one.bytes!.length, 0))
       slot!.producer.unfinished[0]!.deadlineMs = 0
       slot!.producer.expire(Date.now())
       relay.isLosing = true
       relay.cut()
       expect(await timedOut).to.include({ name: 'REQUEST_TIMED_OUT', mayBeStored: true })
       expect(await behind).to.include({ offset: 1 })
-      frozen.thaw()
+      relay.deliver()
       await soon(() => relay.lost.includes('next sequence'))
       await send('last')
       const values: unknown[] = []
       for await (const record of client.consumer({ topic, untilEnd: true }).records()) values.push(record.text())
       expect(values).to.deep.equal(['first', 'behind', 'last'])
     } finally {
-      frozen.thaw()
       await client.close()
       relay.stop()
     }

@@ -14,6 +14,7 @@ import { batchOf, GatewayFixture } from '../support/gateway-fixture.js'
 import { JsonSocket } from '../support/json-socket.js'
 import { byName, produceRequest, requestFrame } from '../support/kafka-client.js'
 import { batchOf as kafkaBatchOf, KafkaFixture } from '../support/kafka-fixture.js'
+import { countingOnlyPauses } from '../support/patient-time.js'
 import { until } from '../support/until.js'
 
 describe('requests that wait for a quota', () => {
@@ -280,7 +281,8 @@ describe('requests that wait for a turn', () => {
 
     it(`run when their client closes, on ${protocol}`, async () => {
       const stopGate = () => Object.assign(inside.context.turns, { tryEnter: () => false, wait: () => undefined })
-      assert.deepEqual(await sendAndLeave([1], stopGate), [1])
+      // A client that has left gets one last turn of 4 ms, which a busy machine must not use up.
+      assert.deepEqual(await countingOnlyPauses(() => sendAndLeave([1], stopGate)), [1])
     })
 
     it(`run later than that only with acks 0, on ${protocol}`, async () => {

@@ -1,5 +1,5 @@
 /**
- * A TCP relay that can lose the broker's answers. The broker never learns that a client has gone.
+ * A TCP relay that can delay requests and lose answers. The broker never learns that a client has gone.
  * Runs on: the test process. Touches: sockets on loopback.
  */
 import { once } from 'node:events'
@@ -12,6 +12,8 @@ export class LossyRelay {
   lost = ''
   /** It begins to lose when a client sends this much at once. */
   loseFromBytes = Number.POSITIVE_INFINITY
+  /** While this is set, the clients' requests collect here until `deliver` is called. */
+  delayed: { broker: Socket; bytes: Buffer }[] | undefined
   private readonly clients = new Set<Socket>()
   private readonly brokers = new Set<Socket>()
   private readonly server = createServer((client) => this.accept(client))
@@ -39,12 +41,22 @@ export class LossyRelay {
     for (const socket of [client, broker]) socket.on('error', () => {})
     client.on('data', (bytes) => {
       if (bytes.length >= this.loseFromBytes) this.isLosing = true
-      broker.write(bytes)
+      if (this.delayed === undefined) broker.write(bytes)
+      else this.delayed.push({ broker, bytes })
     })
     broker.on('data', (bytes) => {
       if (this.isLosing || client.destroyed) this.lost += bytes.toString('latin1')
       else client.write(bytes)
     })
+  }
+
+  get delayedBytes(): number {
+    return this.delayed?.reduce((sum, { bytes }) => sum + bytes.length, 0) ?? 0
+  }
+
+  deliver(): void {
+    for (const { broker, bytes } of this.delayed ?? []) broker.write(bytes)
+    this.delayed = undefined
   }
 
   /** Ends the clients' side of every connection. */
