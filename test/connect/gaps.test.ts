@@ -4,6 +4,7 @@
  */
 import { expect } from 'chai'
 import { untilCount } from '../engines/under-load.js'
+import { until } from '../support/until.js'
 import { Stage } from './stage.js'
 import { followNew } from './workers.js'
 
@@ -188,6 +189,19 @@ describe("the PostgreSQL connector's shapes and gaps (long)", () => {
     await stage.broker.client.topic(`_connector_state-${stage.name}`).put(`position/${stage.name}`, { version: 99 })
     await stage.worker.logs("can't check its tables")
     expect(stage.worker.stderr).to.match(/can't check its tables: .*not in format 1 or 2/)
+  })
+
+  it('says what to do in the database, also if the table has 5 other gaps', async () => {
+    await start().logs('following')
+    await sql(`ALTER TABLE items ${'abcdefgh'.split('').map((name) => `ADD ${name} int DEFAULT 1`)}`)
+    await stage.worker.logs('has further gaps')
+    await sql(`ALTER PUBLICATION ${stage.name} SET (publish = 'insert')`)
+    const statusText = async () => JSON.stringify((await call('GET', '/status')).body.gaps)
+    const fix = `Run ALTER PUBLICATION ${stage.name} SET (publish`
+    await until('the fix is shown', async () => (await statusText()).includes(fix))
+    await sql(`ALTER PUBLICATION ${stage.name} SET (publish = 'insert, update, delete, truncate')`)
+    await until('the fix is gone', async () => !(await statusText()).includes(fix))
+    await heal(await reaches('GAP'))
   })
 
   it('follows a renamed table, and lists at most 5 gaps of a table until they are accepted', async () => {
