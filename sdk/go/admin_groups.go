@@ -22,6 +22,7 @@ type GroupPartition struct {
 	MemberID        string
 	CommittedOffset *int64 // nil if there is none
 	LagRecords      int64
+	UpperBound      bool // LagRecords is only an upper bound
 	Lag             time.Duration
 	StopReason      string // empty unless the partition has stopped at a failed record
 }
@@ -54,6 +55,7 @@ func (a *Admin) DescribeGroup(ctx context.Context, name string) (GroupInfo, erro
 		info.Partitions = append(info.Partitions, GroupPartition{
 			Topic: p.Topic, Partition: int(p.Partition), MemberID: p.MemberId, CommittedOffset: p.CommittedOffset,
 			LagRecords: p.LagRecords, Lag: time.Duration(p.LagMs) * time.Millisecond, StopReason: p.StopReason,
+			UpperBound: p.UpperBound,
 		})
 	}
 	return info, err

@@ -58,6 +58,7 @@ type QueueInfo struct {
 	OldestID   string // the job that has waited longest; empty if none waits
 	OldestWait time.Duration
 	Estimate   bool   // Waiting and Delayed are right only in their sum
+	UpperBound bool   // Waiting is only an upper bound
 	Problem    string // why dead letters can't be stored or the topic can't be read
 	Settings   map[string]string
 	Warnings   []string
@@ -144,6 +145,6 @@ func (q *Queue) Describe(ctx context.Context) (QueueInfo, error) {
 		Waiting: s.Waiting, Delayed: s.Delayed, Running: s.Running, Retrying: s.Retrying, Dying: s.Dying,
 		Done: s.Done, Dead: s.Dead, Dropped: s.Dropped, Expired: s.Expired, Workers: int(s.Workers),
 		OldestID: s.OldestId, OldestWait: time.Duration(s.OldestWaitedMs) * time.Millisecond,
-		Estimate: s.Estimate, Problem: s.Problem, Settings: r.Settings, Warnings: r.Warnings,
+		Estimate: s.Estimate, UpperBound: s.UpperBound, Problem: s.Problem, Settings: r.Settings, Warnings: r.Warnings,
 	}, nil
 }

@@ -5,18 +5,19 @@
 import { expect } from 'chai'
 import { type ArchivedBroker, ArchiveStage, tiered } from '../support/archive-fixture.js'
 import { askBroker } from '../support/console-client.js'
+import { GrpcClient } from '../support/grpc-client.js'
 import { runCli } from '../support/run-cli.js'
 import { until } from '../support/until.js'
 
 describe('a count of records', () => {
   const stage = new ArchiveStage()
   let one: ArchivedBroker
-  before(async () => (one = await stage.start('one')))
+  before(async () => (one = await stage.start('one', { grpcPort: 0 })))
   after(() => stage.close())
 
   async function restart(): Promise<void> {
     await one.close()
-    one = await stage.start('one')
+    one = await stage.start('one', { grpcPort: 0 })
   }
   async function countOf(topic: string, fromOffset?: number, endOffset?: number) {
     const { records, isExact } = await one.admin.countRecords(topic, {
@@ -98,6 +99,41 @@ describe('a count of records', () => {
     expect(await cli('group list slow')).to.contain('up to 1,000')
     expect(await cli('topic describe plain')).to.match(/records +up to 1,000/)
     expect(await cli('topic delete plain')).to.contain('delete topic plain with up to 1,000 records')
+  })
+
+  it('is marked as an upper bound over gRPC and in the metrics', async () => {
+    await one.admin.resetOffsets('near', 990, { topic: 'plain' })
+    await one.admin.createTopic({ name: 'jobs' })
+    const producer = one.client.producer({ transactionalId: 'jobs' })
+    const records = Array.from({ length: 12_000 }, (_, key) => ({
+      topic: 'jobs',
+      key: `${key}`,
+      value: '1'.repeat(2000),
+    }))
+    await producer.transaction((tx) => tx.sendBatch(records))
+    await one.client.queue('jobs').add(1)
+    await one.client.queue('few').add(1)
+    await restart()
+    const grpc = new GrpcClient(one.broker.grpcAddress)
+    try {
+      const lagOf = async (name: string) => (await grpc.ask('DescribeGroup', { name })).partitions[0]
+      const summaryOf = async (queue: string) => (await grpc.ask('DescribeQueue', { queue })).summary
+      expect([(await lagOf('slow')).upperBound, (await lagOf('near')).upperBound]).to.deep.equal([true, false])
+      expect((await summaryOf('jobs')).upperBound).to.equal(true)
+      await until('the small queue is counted', async () => !(await summaryOf('few')).upperBound)
+    } finally {
+      grpc.close()
+    }
+    const series = [
+      'group_lag_upper_bound{group="slow"} 1',
+      'group_lag_upper_bound{group="near"} 0',
+      'queue_waiting_upper_bound{queue="jobs"} 1',
+      'queue_waiting_upper_bound{queue="few"} 0',
+    ]
+    await until('the metrics have the marks', async () => {
+      const text = await (await fetch(`http://127.0.0.1:${one.broker.port}/metrics`)).text()
+      return series.every((line) => text.includes(line))
+    })
   })
 
   it('gives a group in the archive the age of its first unread record', async () => {

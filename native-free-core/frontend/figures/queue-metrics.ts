@@ -32,6 +32,7 @@ function seriesOf(one: QueueSummary): ScrapedSample[] {
     { name: 'streambus_queue_workers', labels: { queue }, value: one.workers },
     { name: 'streambus_queue_problem', labels: { queue }, value: Number(one.problem !== '') },
     { name: 'streambus_queue_holds_retention', labels: { queue }, value: Number(one.holdsRetention) },
+    { name: 'streambus_queue_waiting_upper_bound', labels: { queue }, value: Number(!one.isExact) },
   ]
   for (const state of states)
     samples.push({ name: 'streambus_queue_jobs', labels: { queue, state }, value: one[state] })

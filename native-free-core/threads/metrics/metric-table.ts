@@ -215,6 +215,9 @@ export const metricTable = {
   streambus_group_lag_records: row('gauge', 'count', ['scrape'],
     'Records that the group has not committed, for the same groups.',
     { labels: ['group'] }),
+  streambus_group_lag_upper_bound: row('gauge', 'count', ['scrape'],
+    '1 if the group\'s lag in records is only an upper bound, because a range with gaps is too large to count.',
+    { labels: ['group'] }),
   streambus_group_partition_lag_seconds: row('gauge', 'seconds', ['scrape'],
     'Age of the oldest uncommitted record, for the 5 partitions that are furthest behind in each of these groups. '
     + 'Partitions without lag are left out. The member is empty if nobody reads the partition.',
@@ -226,6 +229,9 @@ export const metricTable = {
     'Unfinished jobs of a queue: `waiting`, `delayed`, `running`, `retrying` or `dying`. Only the broker that '
     + 'coordinates a queue reports it, for up to 200 queues. It looks every 5 seconds while somebody scrapes.',
     { labels: ['queue', 'state'] }),
+  streambus_queue_waiting_upper_bound: row('gauge', 'count', ['scrape'],
+    '1 if the number of waiting jobs is only an upper bound, because a range with gaps is too large to count.',
+    { labels: ['queue'] }),
   streambus_queue_oldest_wait_seconds: row('gauge', 'seconds', ['scrape'],
     'How long the oldest waiting job has waited since it was added, became due or ended its backoff. 0 if none waits.',
     { labels: ['queue'] }),

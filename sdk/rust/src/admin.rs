@@ -97,6 +97,8 @@ pub struct Lag {
     pub committed_offset: Option<i64>,
     /// How far the group is behind, in records.
     pub records: i64,
+    /// Whether `records` is only an upper bound.
+    pub is_upper_bound: bool,
     /// How far the group is behind, in time.
     pub time: Duration,
     /// Why the partition has stopped, if it has.
@@ -180,6 +182,7 @@ impl Admin {
             member_id: proto::non_empty(lag.member_id),
             committed_offset: lag.committed_offset,
             records: lag.lag_records,
+            is_upper_bound: lag.upper_bound,
             time: proto::duration(lag.lag_ms),
             stop_reason: proto::non_empty(lag.stop_reason),
         });

@@ -65,6 +65,8 @@ pub struct QueueInfo {
     pub oldest: Option<(String, Duration)>,
     /// Whether `waiting` and `delayed` are right only in their sum.
     pub is_estimate: bool,
+    /// Whether `waiting` is only an upper bound.
+    pub is_upper_bound: bool,
     /// Why dead letters can't be stored or the topic can't be read.
     pub problem: Option<String>,
     /// All that are in force.
@@ -170,6 +172,7 @@ impl Queue {
             workers: summary.workers,
             oldest: proto::non_empty(summary.oldest_id).map(|id| (id, proto::duration(summary.oldest_waited_ms))),
             is_estimate: summary.estimate,
+            is_upper_bound: summary.upper_bound,
             problem: proto::non_empty(summary.problem),
             settings,
             warnings,

@@ -155,10 +155,11 @@ export class Health {
     }
     for (const summary of this.sources.worstGroups(groupsInMetrics)) {
       if (!sees('group', summary.group)) continue
-      const { lagMs, lagRecords } = summary
+      const { lagMs, lagRecords, isExact } = summary
       const group = aliasOf(summary.group)
       samples.push({ name: 'streambus_group_lag_seconds', labels: { group }, value: lagMs / 1000 })
       samples.push({ name: 'streambus_group_lag_records', labels: { group }, value: lagRecords })
+      samples.push({ name: 'streambus_group_lag_upper_bound', labels: { group }, value: Number(!isExact) })
       for (const one of this.sources.worstPartitions(summary)) {
         if (!sees('topic', one.topic)) continue
         const labels = {

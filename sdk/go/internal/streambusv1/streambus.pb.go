@@ -3658,7 +3658,9 @@ type QueueSummary struct {
 	// `waiting` and `delayed` are right only in their sum.
 	Estimate bool `protobuf:"varint,16,opt,name=estimate,proto3" json:"estimate,omitempty"`
 	// Why dead letters can't be stored or the topic can't be read.
-	Problem       string `protobuf:"bytes,17,opt,name=problem,proto3" json:"problem,omitempty"`
+	Problem string `protobuf:"bytes,17,opt,name=problem,proto3" json:"problem,omitempty"`
+	// `waiting` is an upper bound, because the topic is too large to count.
+	UpperBound    bool `protobuf:"varint,18,opt,name=upper_bound,json=upperBound,proto3" json:"upper_bound,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3810,6 +3812,13 @@ func (x *QueueSummary) GetProblem() string {
 		return x.Problem
 	}
 	return ""
+}
+
+func (x *QueueSummary) GetUpperBound() bool {
+	if x != nil {
+		return x.UpperBound
+	}
+	return false
 }
 
 type DescribeQueueRequest struct {
@@ -6434,7 +6443,9 @@ type DescribeGroupResponse_Lag struct {
 	// Empty: it has not stopped.
 	StopReason string `protobuf:"bytes,7,opt,name=stop_reason,json=stopReason,proto3" json:"stop_reason,omitempty"`
 	// It can't be reached, and its lag is -1.
-	Missing       bool `protobuf:"varint,8,opt,name=missing,proto3" json:"missing,omitempty"`
+	Missing bool `protobuf:"varint,8,opt,name=missing,proto3" json:"missing,omitempty"`
+	// `lag_records` is an upper bound, because the range is too large to count.
+	UpperBound    bool `protobuf:"varint,9,opt,name=upper_bound,json=upperBound,proto3" json:"upper_bound,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6521,6 +6532,13 @@ func (x *DescribeGroupResponse_Lag) GetStopReason() string {
 func (x *DescribeGroupResponse_Lag) GetMissing() bool {
 	if x != nil {
 		return x.Missing
+	}
+	return false
+}
+
+func (x *DescribeGroupResponse_Lag) GetUpperBound() bool {
+	if x != nil {
+		return x.UpperBound
 	}
 	return false
 }
@@ -6908,7 +6926,7 @@ const file_streambus_v1_streambus_proto_rawDesc = "" +
 	"\x06behind\x18\x06 \x01(\tR\x06behind\x12\x16\n" +
 	"\x06worker\x18\a \x01(\tR\x06worker\x12\x14\n" +
 	"\x05ahead\x18\b \x01(\x03R\x05aheadB\b\n" +
-	"\x06_at_ms\"\xd9\x03\n" +
+	"\x06_at_ms\"\xfa\x03\n" +
 	"\fQueueSummary\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
 	"\x06topics\x18\x02 \x03(\tR\x06topics\x12*\n" +
@@ -6927,7 +6945,9 @@ const file_streambus_v1_streambus_proto_rawDesc = "" +
 	"\toldest_id\x18\x0e \x01(\tR\boldestId\x12(\n" +
 	"\x10oldest_waited_ms\x18\x0f \x01(\x03R\x0eoldestWaitedMs\x12\x1a\n" +
 	"\bestimate\x18\x10 \x01(\bR\bestimate\x12\x18\n" +
-	"\aproblem\x18\x11 \x01(\tR\aproblem\",\n" +
+	"\aproblem\x18\x11 \x01(\tR\aproblem\x12\x1f\n" +
+	"\vupper_bound\x18\x12 \x01(\bR\n" +
+	"upperBound\",\n" +
 	"\x14DescribeQueueRequest\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\"\xf5\x01\n" +
 	"\x15DescribeQueueResponse\x124\n" +
@@ -7002,14 +7022,14 @@ const file_streambus_v1_streambus_proto_rawDesc = "" +
 	"\x04next\x18\x02 \x01(\tR\x04next\"D\n" +
 	"\x14DescribeGroupRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
-	"\apartial\x18\x02 \x01(\bR\apartial\"\xa6\x03\n" +
+	"\apartial\x18\x02 \x01(\bR\apartial\"\xc7\x03\n" +
 	"\x15DescribeGroupResponse\x12\x14\n" +
 	"\x05state\x18\x01 \x01(\tR\x05state\x12\x1d\n" +
 	"\n" +
 	"member_ids\x18\x02 \x03(\tR\tmemberIds\x12G\n" +
 	"\n" +
 	"partitions\x18\x03 \x03(\v2'.streambus.v1.DescribeGroupResponse.LagR\n" +
-	"partitions\x1a\x8e\x02\n" +
+	"partitions\x1a\xaf\x02\n" +
 	"\x03Lag\x12\x14\n" +
 	"\x05topic\x18\x01 \x01(\tR\x05topic\x12\x1c\n" +
 	"\tpartition\x18\x02 \x01(\rR\tpartition\x12\x1b\n" +
@@ -7020,7 +7040,9 @@ const file_streambus_v1_streambus_proto_rawDesc = "" +
 	"\x06lag_ms\x18\x06 \x01(\x03R\x05lagMs\x12\x1f\n" +
 	"\vstop_reason\x18\a \x01(\tR\n" +
 	"stopReason\x12\x18\n" +
-	"\amissing\x18\b \x01(\bR\amissingB\x13\n" +
+	"\amissing\x18\b \x01(\bR\amissing\x12\x1f\n" +
+	"\vupper_bound\x18\t \x01(\bR\n" +
+	"upperBoundB\x13\n" +
 	"\x11_committed_offset\"\x7f\n" +
 	"\x13ResetOffsetsRequest\x12\x14\n" +
 	"\x05group\x18\x01 \x01(\tR\x05group\x12\x14\n" +

@@ -128,6 +128,7 @@ class QueueInfo:
     Attributes:
         oldest_id: The job that has waited longest.
         is_estimate: `waiting` and `delayed` are right only in their sum.
+        is_upper_bound: `waiting` is only an upper bound.
         problem: Why dead letters can't be stored or the topic can't be read.
     """
 
@@ -144,6 +145,7 @@ class QueueInfo:
     oldest_id: str | None
     oldest_waited_ms: int
     is_estimate: bool
+    is_upper_bound: bool
     problem: str | None
     settings: dict[str, str]
     warnings: list[str]
@@ -190,7 +192,10 @@ class TopicInfo:
 
 @dataclass(frozen=True)
 class PartitionLag:
-    """How far a group is in one partition. It has a `stop_reason` if a record has stopped it."""
+    """How far a group is in one partition. It has a `stop_reason` if a record has stopped it.
+
+    With `is_upper_bound`, `lag_records` is only an upper bound.
+    """
 
     topic: str
     partition: int
@@ -199,6 +204,7 @@ class PartitionLag:
     lag_records: int
     lag_ms: int
     stop_reason: str | None
+    is_upper_bound: bool
 
 
 @dataclass(frozen=True)

@@ -830,6 +830,8 @@ pub struct QueueSummary {
     pub estimate: bool,
     #[prost(string, tag = "17")]
     pub problem: ::prost::alloc::string::String,
+    #[prost(bool, tag = "18")]
+    pub upper_bound: bool,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct DescribeQueueRequest {
@@ -1001,6 +1003,8 @@ pub mod describe_group_response {
         pub stop_reason: ::prost::alloc::string::String,
         #[prost(bool, tag = "8")]
         pub missing: bool,
+        #[prost(bool, tag = "9")]
+        pub upper_bound: bool,
     }
 }
 #[derive(Clone, PartialEq, ::prost::Message)]

@@ -102,6 +102,7 @@ export const adminMethods: readonly GrpcMethod[] = [
       missing: lag.endOffset < 0,
       committedOffset: lag.committedOffset < 0 ? undefined : BigInt(lag.committedOffset),
       lagRecords: BigInt(lag.lagRecords),
+      upperBound: lag.endOffset >= 0 && !lag.isExact,
       lagMs: BigInt(Math.round(lag.lagMs)),
       stopReason: stopReasonOf(texts.get(`${lag.topicId} ${lag.partition}`) || '{}') ?? '',
     }))

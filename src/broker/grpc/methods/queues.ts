@@ -163,6 +163,7 @@ function summaryOf(queue: QueueSummary): MessageInitShape<typeof QueueSummarySch
     deadLetterTopic,
     workers,
     estimate: queue.isEstimate,
+    upperBound: !queue.isExact,
     problem,
     ...Object.fromEntries(counts.map((count) => [count, BigInt(queue[count])])),
     oldestId: oldest?.id ?? '',

@@ -797,7 +797,7 @@ class ExplainJobResponse(_message.Message):
     def __init__(self, reason: _Optional[str] = ..., text: _Optional[str] = ..., attempts: _Optional[int] = ..., at_ms: _Optional[int] = ..., error: _Optional[str] = ..., behind: _Optional[str] = ..., worker: _Optional[str] = ..., ahead: _Optional[int] = ...) -> None: ...
 
 class QueueSummary(_message.Message):
-    __slots__ = ("name", "topics", "dead_letter_topic", "workers", "waiting", "delayed", "running", "retrying", "dying", "done", "dead", "dropped", "expired", "oldest_id", "oldest_waited_ms", "estimate", "problem")
+    __slots__ = ("name", "topics", "dead_letter_topic", "workers", "waiting", "delayed", "running", "retrying", "dying", "done", "dead", "dropped", "expired", "oldest_id", "oldest_waited_ms", "estimate", "problem", "upper_bound")
     NAME_FIELD_NUMBER: _ClassVar[int]
     TOPICS_FIELD_NUMBER: _ClassVar[int]
     DEAD_LETTER_TOPIC_FIELD_NUMBER: _ClassVar[int]
@@ -815,6 +815,7 @@ class QueueSummary(_message.Message):
     OLDEST_WAITED_MS_FIELD_NUMBER: _ClassVar[int]
     ESTIMATE_FIELD_NUMBER: _ClassVar[int]
     PROBLEM_FIELD_NUMBER: _ClassVar[int]
+    UPPER_BOUND_FIELD_NUMBER: _ClassVar[int]
     name: str
     topics: _containers.RepeatedScalarFieldContainer[str]
     dead_letter_topic: str
@@ -832,7 +833,8 @@ class QueueSummary(_message.Message):
     oldest_waited_ms: int
     estimate: bool
     problem: str
-    def __init__(self, name: _Optional[str] = ..., topics: _Optional[_Iterable[str]] = ..., dead_letter_topic: _Optional[str] = ..., workers: _Optional[int] = ..., waiting: _Optional[int] = ..., delayed: _Optional[int] = ..., running: _Optional[int] = ..., retrying: _Optional[int] = ..., dying: _Optional[int] = ..., done: _Optional[int] = ..., dead: _Optional[int] = ..., dropped: _Optional[int] = ..., expired: _Optional[int] = ..., oldest_id: _Optional[str] = ..., oldest_waited_ms: _Optional[int] = ..., estimate: _Optional[bool] = ..., problem: _Optional[str] = ...) -> None: ...
+    upper_bound: bool
+    def __init__(self, name: _Optional[str] = ..., topics: _Optional[_Iterable[str]] = ..., dead_letter_topic: _Optional[str] = ..., workers: _Optional[int] = ..., waiting: _Optional[int] = ..., delayed: _Optional[int] = ..., running: _Optional[int] = ..., retrying: _Optional[int] = ..., dying: _Optional[int] = ..., done: _Optional[int] = ..., dead: _Optional[int] = ..., dropped: _Optional[int] = ..., expired: _Optional[int] = ..., oldest_id: _Optional[str] = ..., oldest_waited_ms: _Optional[int] = ..., estimate: _Optional[bool] = ..., problem: _Optional[str] = ..., upper_bound: _Optional[bool] = ...) -> None: ...
 
 class DescribeQueueRequest(_message.Message):
     __slots__ = ("queue",)
@@ -1010,7 +1012,7 @@ class DescribeGroupRequest(_message.Message):
 class DescribeGroupResponse(_message.Message):
     __slots__ = ("state", "member_ids", "partitions")
     class Lag(_message.Message):
-        __slots__ = ("topic", "partition", "member_id", "committed_offset", "lag_records", "lag_ms", "stop_reason", "missing")
+        __slots__ = ("topic", "partition", "member_id", "committed_offset", "lag_records", "lag_ms", "stop_reason", "missing", "upper_bound")
         TOPIC_FIELD_NUMBER: _ClassVar[int]
         PARTITION_FIELD_NUMBER: _ClassVar[int]
         MEMBER_ID_FIELD_NUMBER: _ClassVar[int]
@@ -1019,6 +1021,7 @@ class DescribeGroupResponse(_message.Message):
         LAG_MS_FIELD_NUMBER: _ClassVar[int]
         STOP_REASON_FIELD_NUMBER: _ClassVar[int]
         MISSING_FIELD_NUMBER: _ClassVar[int]
+        UPPER_BOUND_FIELD_NUMBER: _ClassVar[int]
         topic: str
         partition: int
         member_id: str
@@ -1027,7 +1030,8 @@ class DescribeGroupResponse(_message.Message):
         lag_ms: int
         stop_reason: str
         missing: bool
-        def __init__(self, topic: _Optional[str] = ..., partition: _Optional[int] = ..., member_id: _Optional[str] = ..., committed_offset: _Optional[int] = ..., lag_records: _Optional[int] = ..., lag_ms: _Optional[int] = ..., stop_reason: _Optional[str] = ..., missing: _Optional[bool] = ...) -> None: ...
+        upper_bound: bool
+        def __init__(self, topic: _Optional[str] = ..., partition: _Optional[int] = ..., member_id: _Optional[str] = ..., committed_offset: _Optional[int] = ..., lag_records: _Optional[int] = ..., lag_ms: _Optional[int] = ..., stop_reason: _Optional[str] = ..., missing: _Optional[bool] = ..., upper_bound: _Optional[bool] = ...) -> None: ...
     STATE_FIELD_NUMBER: _ClassVar[int]
     MEMBER_IDS_FIELD_NUMBER: _ClassVar[int]
     PARTITIONS_FIELD_NUMBER: _ClassVar[int]

@@ -103,4 +103,6 @@ def _texts(configs: Mapping[str, str | int | None]) -> dict[str, str]:
 def _lag(lag: pb.DescribeGroupResponse.Lag) -> PartitionLag:
     committed = lag.committed_offset if lag.HasField("committed_offset") else None
     member_id, stop_reason = lag.member_id or None, lag.stop_reason or None
-    return PartitionLag(lag.topic, lag.partition, member_id, committed, lag.lag_records, lag.lag_ms, stop_reason)
+    return PartitionLag(
+        lag.topic, lag.partition, member_id, committed, lag.lag_records, lag.lag_ms, stop_reason, lag.upper_bound
+    )

@@ -121,6 +121,7 @@ class Queue:
             **{name: getattr(summary, name) for name in counts.split()},
             oldest_id=summary.oldest_id or None,
             is_estimate=summary.estimate,
+            is_upper_bound=summary.upper_bound,
             problem=summary.problem or None,
             settings=dict(answer.settings),
             warnings=list(answer.warnings),

@@ -24,6 +24,7 @@ public record GroupInfo(String state, List<String> memberIds, List<Partition> pa
    * @param lagRecords how many records are unfinished
    * @param lag how far the group is behind in time
    * @param stopReason why the partition has stopped, if it has
+   * @param upperBound whether {@code lagRecords} is only an upper bound
    */
   public record Partition(
       String topic,
@@ -32,7 +33,8 @@ public record GroupInfo(String state, List<String> memberIds, List<Partition> pa
       OptionalLong committedOffset,
       long lagRecords,
       Duration lag,
-      Optional<String> stopReason) {}
+      Optional<String> stopReason,
+      boolean upperBound) {}
 
   static GroupInfo of(DescribeGroupResponse group) {
     return new GroupInfo(
@@ -49,6 +51,7 @@ public record GroupInfo(String state, List<String> memberIds, List<Partition> pa
         lag.hasCommittedOffset() ? OptionalLong.of(lag.getCommittedOffset()) : OptionalLong.empty(),
         lag.getLagRecords(),
         Duration.ofMillis(lag.getLagMs()),
-        Optional.of(lag.getStopReason()).filter(reason -> !reason.isEmpty()));
+        Optional.of(lag.getStopReason()).filter(reason -> !reason.isEmpty()),
+        lag.getUpperBound());
   }
 }

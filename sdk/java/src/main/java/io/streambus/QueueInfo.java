@@ -24,6 +24,7 @@ import java.util.Map;
  * @param problem why dead letters can't be stored or the topic can't be read, or empty
  * @param settings all that are in force
  * @param warnings what puts its jobs at risk or holds them up
+ * @param upperBound whether {@code waiting} is only an upper bound
  */
 public record QueueInfo(
     long waiting,
@@ -41,7 +42,8 @@ public record QueueInfo(
     boolean estimate,
     String problem,
     Map<String, String> settings,
-    List<String> warnings) {
+    List<String> warnings,
+    boolean upperBound) {
   static QueueInfo of(DescribeQueueResponse wire) {
     var summary = wire.getSummary();
     return new QueueInfo(
@@ -60,6 +62,7 @@ public record QueueInfo(
         summary.getEstimate(),
         summary.getProblem(),
         wire.getSettingsMap(),
-        List.copyOf(wire.getWarningsList()));
+        List.copyOf(wire.getWarningsList()),
+        summary.getUpperBound());
   }
 }
