@@ -16,13 +16,18 @@ const refreshMs = 5000
 
 function NoIndex({ topic, done }: { topic: string; done(): void }) {
   const error = useSignal<unknown>(undefined)
+  const progress = useSignal('')
+  const onProgress = (text: string): void => {
+    progress.value = text
+  }
   const turnOn = () =>
     client
       .value!.admin()
-      .alterTopicConfig(topic, { 'key.index': 'latest' })
+      .alterTopicConfig(topic, { 'key.index': 'latest' }, { onProgress })
       .then(done, (thrown) => {
         error.value = thrown
       })
+      .finally(() => onProgress(''))
   const text =
     'With an index, you can look up the latest value of any key: here, over HTTP and in the client. The broker ' +
     'builds it in the background, from the records that the topic already has. Unless the topic has a retention ' +
@@ -34,6 +39,7 @@ function NoIndex({ topic, done }: { topic: string; done(): void }) {
           Turn on the index
         </Button>
       )}
+      {progress.value !== '' && <p role="status">So far, {progress.value}.</p>}
       <Command text={commandLine(`topic alter ${topic} --config key.index=latest`)} />
       <Problem error={error.value} />
     </Notice>

@@ -10,18 +10,11 @@ import { hasQueues } from '#core/cluster/metadata/internal-topics.js'
 import type { AddPartitions, AlterTopicConfig } from '#core/cluster/metadata/metadata-command.js'
 import type { TopicImage } from '#core/cluster/metadata/metadata-image.js'
 import { growthOf } from '#core/cluster/metadata/topic-growth.js'
-import { brokerAccount } from '#core/frontend/fair/account.js'
 import type { BaseServices } from '#core/frontend/front-end-services.js'
 import { askForNeeds } from '#core/frontend/groups/ask-for-needs.js'
-import { brokerSender } from '#core/frontend/shards/sender.js'
-import { isMisplaced, type KeyRules, keyRulesOf } from '#core/storage/log/key-rules.js'
+import { checkKeyPlaces } from './key-places.js'
 
 type Change = AddPartitions | AlterTopicConfig
-
-/** Another partitioner misplaces most keys, and added partitions most of the earlier ones. So a sample finds both. */
-const sampledPartitions = 16
-const sampledBytes = 64 * 1024
-const sampledOffsets = 100
 
 /** Resolves with the command to propose. */
 export async function guarded(services: BaseServices, command: Change): Promise<Change> {
@@ -35,7 +28,7 @@ export async function guarded(services: BaseServices, command: Change): Promise<
   const configs = keepingRecords(topic.configs, command.configs)
   const merged = Object.entries({ ...topic.configs, ...configs }).filter(([, text]) => text !== '')
   if (keyIndexModeOf(topic.configs) === 'none' || isMigrating(topic.configs))
-    await checkPlaces(services, { ...topic, configs: Object.fromEntries(merged) })
+    await checkKeyPlaces(services, { ...topic, configs: Object.fromEntries(merged) })
   return { ...command, configs }
 }
 
@@ -54,38 +47,4 @@ async function checkGrowth(services: BaseServices, { name, configs, partitions }
   // Clients get only the message, so it has the advice.
   const advice = 'Let the queue finish its jobs, and set queue.order=none while you add the partitions'
   throw new StreamBusError('INVALID_PARTITIONS', `${what}. ${advice}`)
-}
-
-async function checkPlaces(services: BaseServices, topic: TopicImage): Promise<void> {
-  for (const { partition, partitionId } of topic.partitions.slice(0, sampledPartitions)) {
-    const rules = keyRulesOf(topic, partition)
-    if (rules.partitionCount <= 1) return
-    const { logStartOffset, highWatermark } = await services.questions.describe(partitionId)
-    if (highWatermark === logStartOffset) continue
-    for (const from of new Set([logStartOffset, Math.max(logStartOffset, highWatermark - sampledOffsets)])) {
-      const offset = await findMisplaced(services, partitionId, from, rules)
-      if (offset === undefined) continue
-      const what = `reads would look for the key of record ${partition}:${offset} in another partition`
-      const advice = 'Copy it to a new topic that has the index'
-      throw new StreamBusError('INVALID_CONFIG', `topic ${topic.name} can't get a key index: ${what}. ${advice}`)
-    }
-  }
-}
-
-async function findMisplaced(
-  { queues: { cache } }: BaseServices,
-  partitionId: number,
-  from: number,
-  rules: KeyRules,
-): Promise<number | undefined> {
-  const options = { isCommitted: false, maxBytes: sampledBytes, waitMs: 0, sender: brokerSender }
-  const piece = await cache.read(partitionId, from, options)
-  for (const batch of piece.batches) {
-    if (batch.view.isControl || batch.view.recordCount === 0) continue
-    const record = (await cache.open(piece, batch, brokerAccount)).readerFrom(from)
-    while (record.next()) {
-      if (record.keyStart >= 0 && isMisplaced(rules, record.bytes, record.keyStart, record.keyEnd)) return record.offset
-    }
-  }
-  return undefined
 }

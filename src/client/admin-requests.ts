@@ -34,6 +34,7 @@ import type { OptionNames } from './check-options.js'
 import type { Call, CallOptions, Connection } from './connection.js'
 import { countCall } from './count-records.js'
 import type {
+  AlterTopicOptions,
   CountOptions,
   DescribeOptions,
   BrokerConfigChanges,
@@ -159,17 +160,23 @@ export class AdminRequests {
     )
   }
 
-  async alterTopicConfig(name: string, configs: TopicConfigs, options: CallOptions): Promise<void> {
-    await this.forTopic(
-      name,
-      {
-        api: Api.AlterTopicConfig,
-        write: (writer) => writeAlterTopicConfigRequest(writer, { name, configs: configEntriesOf(configs) }),
-        read: readAlterTopicConfigResponse,
-        isRepeatable: true,
-      },
-      options,
-    )
+  async alterTopicConfig(name: string, configs: TopicConfigs, options: AlterTopicOptions): Promise<void> {
+    this.connection.checkOptions('alterTopicConfig()', options, { signal: 1, onProgress: 1 })
+    const { onProgress, signal } = options
+    const call: Call<unknown> = {
+      api: Api.AlterTopicConfig,
+      write: (writer) => writeAlterTopicConfigRequest(writer, { name, configs: configEntriesOf(configs) }),
+      read: readAlterTopicConfigResponse,
+      isRepeatable: true,
+    }
+    for (;;) {
+      try {
+        return void (await this.forTopic(name, call, { signal }))
+      } catch (error) {
+        if (!StreamBusError.is(error) || error.name !== 'KEY_INDEX_BUILDING') throw error
+        onProgress?.(error.message)
+      }
+    }
   }
 
   async addPartitions(name: string, total: { partitions: number }, options: CallOptions): Promise<void> {

@@ -26,6 +26,12 @@ export interface DescribeOptions extends CallOptions {
   readonly partial?: boolean | undefined
 }
 
+/** The options of `alterTopicConfig`. */
+export interface AlterTopicOptions extends CallOptions {
+  /** Before a topic gets a key index, the broker checks its keys. This gets the progress every few seconds. */
+  readonly onProgress?: ((text: string) => void) | undefined
+}
+
 /** The result of `describeTopic`. */
 export interface TopicDescription {
   readonly name: string

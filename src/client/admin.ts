@@ -11,6 +11,7 @@ import type {
 } from '#core/wire/protocol/codecs.generated.js'
 import type { AdminRequests } from './admin-requests.js'
 import type {
+  AlterTopicOptions,
   CountOptions,
   DescribeOptions,
   BrokerConfigChanges,
@@ -113,7 +114,7 @@ export class Admin {
    * @example
    * await admin.alterTopicConfig('orders', { 'retention.ms': '30d', 'max.message.bytes': null })
    */
-  async alterTopicConfig(name: string, configs: TopicConfigs, options: CallOptions = {}): Promise<void> {
+  async alterTopicConfig(name: string, configs: TopicConfigs, options: AlterTopicOptions = {}): Promise<void> {
     return await (await this.requests()).alterTopicConfig(name, configs, options)
   }
 

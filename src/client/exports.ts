@@ -20,6 +20,7 @@ export type {
 export type { FailedAt } from './batch-reader.js'
 export { Admin } from './admin.js'
 export type {
+  AlterTopicOptions,
   DescribeOptions,
   BrokerConfigChanges,
   NewTopic,

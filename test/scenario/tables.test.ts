@@ -5,6 +5,7 @@
 import { expect } from 'chai'
 import { partitionForKey } from '#core/storage/log/murmur2.js'
 import { codecNames } from '#core/storage/log/record-batch.js'
+import { keyPlaceLimits } from '#src/broker/key-places.js'
 import { type Broker, startBroker } from '#src/broker/start-broker.js'
 import { type Client, connect } from '#src/client/index.js'
 import { HttpClient } from '../support/http-client.js'
@@ -84,6 +85,52 @@ describe('a table', () => {
     const error = await errorOf(client.admin().alterTopicConfig('foreign', { 'key.index': 'latest' }))
     expect(error.name).to.equal('INVALID_CONFIG')
     expect(error.message).to.contain('in another partition')
+  })
+
+  /** Fills 20 partitions with well-placed keys, and calls `between` in the middle. */
+  async function fillWide(topic: string, between = async () => {}): Promise<void> {
+    await client.admin().createTopic({ name: topic, partitions: 20 })
+    const value = 'x'.repeat(1000)
+    const records = Array.from({ length: 8000 }, (_, index) => ({ topic, key: `key-${index}`, value }))
+    await client.producer().sendBatch(records)
+    await between()
+    await client.producer().sendBatch(records)
+  }
+
+  it('gets no index if a single key in the middle of its last partition is misplaced', async () => {
+    const stray = { topic: 'mixed', key: keys.find((key) => partitionForKey(Buffer.from(key), 20) !== 19), value: '1' }
+    let offset = -1
+    await fillWide('mixed', async () => {
+      ;({ offset } = await client.producer({ compression: 'gzip' }).send({ ...stray, partition: 19 }))
+    })
+    const turnOn = () => client.admin().alterTopicConfig('mixed', { 'key.index': 'latest' })
+    expect((await errorOf(turnOn())).message).to.contain(`record 19:${offset} in another partition`)
+    await client.admin().deleteRecords('mixed', 19, offset + 1)
+    await turnOn()
+  })
+
+  it('gets its index after several requests, if checking its keys takes long', async () => {
+    await fillWide('large')
+    const { requestMs } = keyPlaceLimits
+    keyPlaceLimits.requestMs = 0
+    try {
+      const configs = { 'key.index': 'latest' }
+      const request = { method: 'PATCH', headers: { 'content-type': 'application/json' } }
+      const url = `http://127.0.0.1:${broker.port}/v1/topics/large`
+      const answer = await fetch(url, { ...request, body: JSON.stringify({ configs }) })
+      expect(answer.status).to.equal(503)
+      expect(await answer.text()).to.match(/has checked \d % of the keys of topic large.*Repeat the change/)
+      expect(await configsOf('large')).to.include({ 'key.index': 'none' })
+      const percents: number[] = []
+      await client
+        .admin()
+        .alterTopicConfig('large', configs, { onProgress: (text) => percents.push(+/\d+/.exec(text)[0]) })
+      expect(percents).to.deep.equal(percents.toSorted((one, other) => one - other))
+      expect(percents.at(-1)).to.equal(99)
+      expect(await configsOf('large')).to.include(configs)
+    } finally {
+      keyPlaceLimits.requestMs = requestMs
+    }
   })
 
   it('gets more partitions only while it is empty, if it is compacted', async () => {

@@ -1558,7 +1558,7 @@ export function readDescribeTopicResponse(reader: ByteReader): DescribeTopicResp
   }
 }
 
-/** Changes a topic's configuration. An empty value restores the default. */
+/** Changes a topic's configuration. An empty value restores the default. Repeat it after KEY_INDEX_BUILDING: the broker is checking the stored keys for an index, and continues where it was. */
 export interface AlterTopicConfigRequest {
   /** The topic's name. */
   readonly name: string

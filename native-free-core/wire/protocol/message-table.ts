@@ -512,13 +512,15 @@ export const messageRows: Readonly<Record<string, MessageRow>> = {
   },
   AlterTopicConfig: {
     api: 6, kind: 'request', since: 1, operation: 'alterConfigs', resource: 'topic',
-    about: 'Changes a topic\'s configuration. An empty value restores the default.',
+    about: 'Changes a topic\'s configuration. An empty value restores the default. Repeat it after KEY_INDEX_BUILDING: '
+      + 'the broker is checking the stored keys for an index, and continues where it was.',
     fields: [
       topicName,
       field('configs', 'ConfigEntry[]', 'The entries to change.'),
     ],
     response: [],
-    errors: ['UNKNOWN_TOPIC_OR_PARTITION', 'INVALID_TOPIC_EXCEPTION', 'INVALID_CONFIG', ...metadataChange],
+    errors: ['UNKNOWN_TOPIC_OR_PARTITION', 'INVALID_TOPIC_EXCEPTION', 'INVALID_CONFIG', 'KEY_INDEX_BUILDING',
+      ...metadataChange],
   },
   PreviewTopicConfig: {
     api: 98, kind: 'request', since: 7, operation: 'alterConfigs', resource: 'topic',

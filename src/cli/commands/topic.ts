@@ -12,6 +12,7 @@ import { internalTopicNames } from '#core/cluster/metadata/internal-topics.js'
 import { totalOf, totalText, upTo } from '#core/client/record-total.js'
 import type { Client, PartitionCount, StartPoint, TopicDescription, TopicInfo } from '#src/client/index.js'
 import { lossOfConfig } from '#src/client/losses.js'
+import { ProgressLine } from '#src/terminal/progress-line.js'
 import { backupOf, printWayBack, printWayToRecords, warningOf } from '../archive/topic-backup.js'
 import { idsText } from '../cluster/cluster-lines.js'
 import { confirm } from '../confirm.js'
@@ -220,6 +221,19 @@ export interface AlterOptions extends DestroyOptions {
   readonly partitions?: number
 }
 
+async function alterWithProgress(client: Client, name: string, entries: Record<string, string>): Promise<void> {
+  let line: ProgressLine | undefined
+  const onProgress = (text: string): void => {
+    line?.end()
+    line = new ProgressLine(() => text)
+  }
+  try {
+    await client.admin().alterTopicConfig(name, entries, { onProgress })
+  } finally {
+    line?.end()
+  }
+}
+
 export async function alterTopic(
   invocation: Invocation,
   name: string,
@@ -240,7 +254,7 @@ export async function alterTopic(
       hasEntries && !yes && (await withSuggestion(invocation, client, name, lossOfConfig(client, name, entries)))
     if (loss) await confirm(`delete ${totalText(loss)} of topic ${name} by ${loss.causes}`)
     else if (!yes) refuseUnitlessRetention(config)
-    if (hasEntries) await withSuggestion(invocation, client, name, admin.alterTopicConfig(name, entries))
+    if (hasEntries) await withSuggestion(invocation, client, name, alterWithProgress(client, name, entries))
     // The change is already made, so a failure to describe the topic only loses the warning.
     if (concernsKeys) {
       const { configs = {} } = (await admin.describeTopic(name, { partial: true }).catch(() => undefined)) ?? {}

@@ -147,7 +147,7 @@ export const topicRoutes: readonly Route[] = [
     right: 'AlterTopicConfig',
     body: json('The settings to change.', change),
     answers: { 200: json('The topic after the change.', described) },
-    errors: ['UNKNOWN_TOPIC_OR_PARTITION', 'INVALID_CONFIG', 'NOT_CONTROLLER'],
+    errors: ['UNKNOWN_TOPIC_OR_PARTITION', 'INVALID_CONFIG', 'NOT_CONTROLLER', 'KEY_INDEX_BUILDING'],
     async handle(call) {
       const { configs } = await readJson<{ configs: Settings }>(call, change)
       await runJson(call, alterTopicConfig, { ...call.params, configs: settingTexts(configs) })
