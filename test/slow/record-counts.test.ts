@@ -11,13 +11,15 @@ import { until } from '../support/until.js'
 
 describe('a count of records', () => {
   const stage = new ArchiveStage()
+  // The large topic must fit the journal's memory.
+  const options = { grpcPort: 0, journalMemoryBytes: 64 << 20 }
   let one: ArchivedBroker
-  before(async () => (one = await stage.start('one', { grpcPort: 0 })))
+  before(async () => (one = await stage.start('one', options)))
   after(() => stage.close())
 
   async function restart(): Promise<void> {
     await one.close()
-    one = await stage.start('one', { grpcPort: 0 })
+    one = await stage.start('one', options)
   }
   async function countOf(topic: string, fromOffset?: number, endOffset?: number) {
     const { records, isExact } = await one.admin.countRecords(topic, {
