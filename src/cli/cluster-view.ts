@@ -210,6 +210,6 @@ function slowTable(document: Document, { bold }: Colours): string[] {
     textAt(slow, 'address'),
   ])
   if (rows.length === 0) return []
-  const heads = ['LAG', 'TOPIC', 'PARTITION', 'CONSUMER', 'ADDRESS']
+  const heads = ['MAX LAG', 'TOPIC', 'PARTITION', 'CONSUMER', 'ADDRESS']
   return ['', ...tableLines(heads, rows, { styleHead: bold, widthColumns: 78 }).map((line) => `  ${line}`)]
 }

@@ -415,7 +415,10 @@ export class Consumer implements AsyncIterable<ConsumedBatch> {
     return { scanned, total }
   }
 
-  /** Asks the broker how many records of each partition you have not received yet. */
+  /**
+   * Asks the broker how many records of each partition you have not received yet, at most. `admin().countRecords` also
+   * says whether such a count is exact.
+   */
   async lag(options: CallOptions = {}, topic?: string): Promise<Record<number, number>> {
     checkCallOptions(options)
     await (options.signal === undefined ? this.feed.started : orAborted(this.feed.started, options.signal))

@@ -93,7 +93,12 @@ describe("a group's lag", () => {
     )
     expect(await client.admin().describeGroup(topic)).to.include({ lagRecords: 0, lagMs: 0, isExact: true })
     const timeMs = Date.now() - 100 * minuteMs
-    await producer.transaction(write(timeMs))
+    await producer.transaction(async (tx) => {
+      await write(timeMs)(tx)
+      // The record may yet be aborted.
+      expect(await client.admin().describeGroup(topic)).to.include({ lagRecords: 1, isExact: false })
+    })
+    await until('it has ended', async () => (await client.admin().describeGroup(topic)).partitions[0].endOffset === 6)
     expect(timeMs).to.be.within(...(await sinceOf(topic, 1)))
     expect(await client.admin().describeGroup(topic)).to.include({ lagRecords: 1, isExact: true })
   })

@@ -216,7 +216,7 @@ export const metricTable = {
     'Records that the group has not committed, for the same groups.',
     { labels: ['group'] }),
   streambus_group_lag_upper_bound: row('gauge', 'count', ['scrape'],
-    '1 if the group\'s lag in records is only an upper bound, because a range with gaps is too large to count.',
+    '1 if the group\'s lag in records is only an upper bound, as in a large range with gaps.',
     { labels: ['group'] }),
   streambus_group_partition_lag_seconds: row('gauge', 'seconds', ['scrape'],
     'Age of the oldest uncommitted record, for the 5 partitions that are furthest behind in each of these groups. '
@@ -230,7 +230,7 @@ export const metricTable = {
     + 'coordinates a queue reports it, for up to 200 queues. It looks every 5 seconds while somebody scrapes.',
     { labels: ['queue', 'state'] }),
   streambus_queue_waiting_upper_bound: row('gauge', 'count', ['scrape'],
-    '1 if the number of waiting jobs is only an upper bound, because a range with gaps is too large to count.',
+    '1 if the number of waiting jobs is only an upper bound, as in a large range with gaps.',
     { labels: ['queue'] }),
   streambus_queue_oldest_wait_seconds: row('gauge', 'seconds', ['scrape'],
     'How long the oldest waiting job has waited since it was added, became due or ended its backoff. 0 if none waits.',

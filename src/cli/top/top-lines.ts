@@ -191,7 +191,7 @@ const topicColumns: readonly TopicColumn[] = [
   },
   { head: 'SIZE', columns: 8, sort: 'size', text: ({ sizeBytes }) => sizeOf(sizeBytes) },
   { head: 'SUBS', columns: 4, text: ({ subscriptions }) => countOf(subscriptions) },
-  { head: 'LAG', columns: 7, sort: 'lag', text: ({ lag }) => countOf(lag) },
+  { head: 'MAX LAG', columns: 7, sort: 'lag', text: ({ lag }) => countOf(lag) },
 ]
 const gap = 2
 const columnsBesideName = topicColumns.reduce((sum, { columns }) => sum + gap + columns, 0)
@@ -258,7 +258,7 @@ export function helpLines(renderOptions: RenderOptions): string[] {
     fact('main thread', 'share of time it was busy, and how late its timers fired'),
     fact('BUSY', 'share of time the shard was working'),
     fact('SETTLE LAG', 'bytes that are safe in the journal, but not in segments yet'),
-    fact('SUBS, LAG', 'subscriptions, and how many offsets the slowest is behind'),
+    fact('SUBS, MAX LAG', 'subscriptions, and how many offsets the slowest is behind'),
     fact('GROUP', 'the consumer groups that are furthest behind, if any are'),
     '',
     fact('q, Ctrl-C', 'quit'),

@@ -17,7 +17,7 @@ export interface TopicView {
   readonly sizeBytes: number
   readonly subscriptions: number
   /**
-   * The records that the slowest subscription of each partition has not received yet. NaN if there is no subscription,
+   * The offsets that the slowest subscription of each partition has not received yet. NaN if there is no subscription,
    * or it is unknown.
    */
   readonly lag: number

@@ -100,7 +100,9 @@ describe('the document of ClusterStatus', () => {
     const who = { topic, partition: 0, principal: 'anonymous', address: '127.0.0.1' }
     expect(slowestSubscriptions).to.deep.equal([{ ...who, nextOffset: 1, lag: 4 }])
     const shown = await runCli(['cluster', 'status', '--server', `127.0.0.1:${broker.port}`])
-    expect(shown.stdout).to.match(/LAG +TOPIC +PARTITION +CONSUMER +ADDRESS\n +4 +unread +0 +anonymous +127\.0\.0\.1/)
+    expect(shown.stdout).to.match(
+      /MAX LAG +TOPIC +PARTITION +CONSUMER +ADDRESS\n +4 +unread +0 +anonymous +127\.0\.0\.1/,
+    )
     slow.ws.close()
   })
 

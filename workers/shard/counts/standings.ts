@@ -29,12 +29,14 @@ export function standingsOf(
     const entryAt = at + offsetsAt + index * offsetBytes
     const partition = partitionOf(view.getUint32(entryAt + partitionIdAt, true))
     if (partition === undefined) continue
-    const { visibleStart, highWatermark } = partition
+    const { visibleStart, lastStableOffset, highWatermark } = partition
     const offset = Math.max(view.getFloat64(entryAt, true), visibleStart)
     const endOffset = hasEnds ? view.getFloat64(at + endsAt + index * endBytes, true) : highWatermark
     const { records, isExact } = counterOf(partition).count(offset, endOffset, budget)
     const time = hasEnds || records === 0 ? undefined : timeOfUnread(partition, offset, nowMs)
-    const exactness = isExact ? Exactness.exact : budget.bytes > 0 ? Exactness.bound : Exactness.unfinished
+    // The records of an open transaction are counted, but it may yet be aborted.
+    const ofFinished = isExact && Math.min(endOffset, highWatermark) <= lastStableOffset ? 'exact' : 'bound'
+    const exactness = Exactness[isExact || budget.bytes > 0 ? ofFinished : 'unfinished']
     numbers.set([visibleStart, highWatermark, time?.timeMs ?? -1], index * stateSize)
     numbers.set([records, exactness, time?.roughOffset ?? -1], count * stateSize + index * countSize)
   }

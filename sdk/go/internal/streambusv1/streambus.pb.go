@@ -3659,7 +3659,7 @@ type QueueSummary struct {
 	Estimate bool `protobuf:"varint,16,opt,name=estimate,proto3" json:"estimate,omitempty"`
 	// Why dead letters can't be stored or the topic can't be read.
 	Problem string `protobuf:"bytes,17,opt,name=problem,proto3" json:"problem,omitempty"`
-	// `waiting` is an upper bound, because the topic is too large to count.
+	// `waiting` is only an upper bound.
 	UpperBound    bool `protobuf:"varint,18,opt,name=upper_bound,json=upperBound,proto3" json:"upper_bound,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -6444,7 +6444,7 @@ type DescribeGroupResponse_Lag struct {
 	StopReason string `protobuf:"bytes,7,opt,name=stop_reason,json=stopReason,proto3" json:"stop_reason,omitempty"`
 	// It can't be reached, and its lag is -1.
 	Missing bool `protobuf:"varint,8,opt,name=missing,proto3" json:"missing,omitempty"`
-	// `lag_records` is an upper bound, because the range is too large to count.
+	// `lag_records` is only an upper bound.
 	UpperBound    bool `protobuf:"varint,9,opt,name=upper_bound,json=upperBound,proto3" json:"upper_bound,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
