@@ -6,6 +6,7 @@
 import type { Uuid } from '#core/base/bytes/uuid.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { TopicImage } from '#core/cluster/metadata/metadata-image.js'
+import { howToCopyTable } from '#core/cluster/metadata/topic-growth.js'
 import { brokerAccount } from '#core/frontend/fair/account.js'
 import type { BaseServices } from '#core/frontend/front-end-services.js'
 import { brokerSender } from '#core/frontend/shards/sender.js'
@@ -13,13 +14,14 @@ import { isMisplaced, keyRulesOf } from '#core/storage/log/key-rules.js'
 
 interface Bounds {
   readonly logStartOffset: number
+  readonly lastStableOffset: number
   readonly highWatermark: number
 }
 
 /** One request checks for this long, which is well within the timeouts of clients. */
 export const keyPlaceLimits = { requestMs: 5000 }
 
-const readOptions = { isCommitted: false, maxBytes: 256 * 1024, waitMs: 1000, sender: brokerSender }
+const readOptions = { maxBytes: 256 * 1024, waitMs: 1000, sender: brokerSender }
 /** For each unfinished check, the offset up to which each partition is done. */
 const progressByTopic = new Map<Uuid, number[]>()
 
@@ -36,9 +38,11 @@ export async function checkKeyPlaces(services: BaseServices, topic: TopicImage):
   for (const other of progressByTopic.keys()) if (!cluster.image().topicById(other)) progressByTopic.delete(other)
   progressByTopic.set(topic.topicId, offsets)
   const endMs = loop.nowMs() + keyPlaceLimits.requestMs
-  for (const [partition, { highWatermark }] of bounds.entries()) {
+  for (const [partition, { lastStableOffset, highWatermark }] of bounds.entries()) {
     while (offsets[partition]! < highWatermark) {
-      offsets[partition] = await checkPiece(services, topic, partition, offsets[partition]!)
+      const from = offsets[partition]!
+      // Aborted records don't count, but those of an open transaction may.
+      offsets[partition] = await checkPiece(services, topic, { partition, from, isCommitted: from < lastStableOffset })
       if (loop.nowMs() >= endMs) throw unfinished(topic, bounds, offsets)
     }
   }
@@ -55,10 +59,18 @@ function unfinished({ name }: TopicImage, bounds: readonly Bounds[], offsets: re
 }
 
 /** Returns the offset that is next. */
-async function checkPiece(services: BaseServices, topic: TopicImage, partition: number, from: number): Promise<number> {
+async function checkPiece(
+  services: BaseServices,
+  topic: TopicImage,
+  {
+    partition,
+    from,
+    isCommitted,
+  }: { readonly partition: number; readonly from: number; readonly isCommitted: boolean },
+): Promise<number> {
   const { cache } = services.queues
   const rules = keyRulesOf(topic, partition)
-  const piece = await cache.read(topic.partitions[partition]!.partitionId, from, readOptions)
+  const piece = await cache.read(topic.partitions[partition]!.partitionId, from, { ...readOptions, isCommitted })
   for (const batch of piece.batches) {
     if (batch.view.isControl || batch.view.recordCount === 0) continue
     await services.context.router.turns.turn(brokerAccount, 'records')
@@ -66,7 +78,7 @@ async function checkPiece(services: BaseServices, topic: TopicImage, partition: 
     while (record.next()) {
       if (record.keyStart < 0 || !isMisplaced(rules, record.bytes, record.keyStart, record.keyEnd)) continue
       const what = `reads would look for the key of record ${partition}:${record.offset} in another partition`
-      const advice = 'Copy it to a new topic that has the index'
+      const advice = `Copy it to a new topic that has the index; ${howToCopyTable}`
       throw new StreamBusError('INVALID_CONFIG', `topic ${topic.name} can't get a key index: ${what}. ${advice}`)
     }
   }

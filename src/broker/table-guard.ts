@@ -9,7 +9,7 @@ import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { hasQueues } from '#core/cluster/metadata/internal-topics.js'
 import type { AddPartitions, AlterTopicConfig } from '#core/cluster/metadata/metadata-command.js'
 import type { TopicImage } from '#core/cluster/metadata/metadata-image.js'
-import { growthOf } from '#core/cluster/metadata/topic-growth.js'
+import { growthOf, howToCopyTable } from '#core/cluster/metadata/topic-growth.js'
 import type { BaseServices } from '#core/frontend/front-end-services.js'
 import { askForNeeds } from '#core/frontend/groups/ask-for-needs.js'
 import { checkKeyPlaces } from './key-places.js'
@@ -39,7 +39,7 @@ async function checkGrowth(services: BaseServices, { name, configs, partitions }
     const { logStartOffset, highWatermark } = await services.questions.describe(partitionId)
     if (highWatermark === logStartOffset) continue
     const what = `topic ${name} is compacted and has records, and more partitions would split the history of its keys`
-    throw new StreamBusError('INVALID_PARTITIONS', `${what}; copy it to a larger topic`)
+    throw new StreamBusError('INVALID_PARTITIONS', `${what}. Copy it to a larger topic; ${howToCopyTable}`)
   }
   const needs = hasQueues(image) ? (await Promise.all(askForNeeds(services, image))).flat() : []
   if (!needs.some(({ partitionId, isOrdered }) => isOrdered && partitionId === partitions[0]!.partitionId)) return

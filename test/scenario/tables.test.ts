@@ -10,6 +10,7 @@ import { type Broker, startBroker } from '#src/broker/start-broker.js'
 import { type Client, connect } from '#src/client/index.js'
 import { HttpClient } from '../support/http-client.js'
 import { errorOf, quiet, untilCounts } from '../support/queue-fixture.js'
+import { until } from '../support/until.js'
 
 const keys = Array.from({ length: 20 }, (_, index) => `key-${index}`)
 const placeOf = (key: string) => partitionForKey(Buffer.from(key), 2)
@@ -106,6 +107,20 @@ describe('a table', () => {
     const turnOn = () => client.admin().alterTopicConfig('mixed', { 'key.index': 'latest' })
     expect((await errorOf(turnOn())).message).to.contain(`record 19:${offset} in another partition`)
     await client.admin().deleteRecords('mixed', 19, offset + 1)
+    await turnOn()
+  })
+
+  it('gets its index if a misplaced key was aborted, but not while its transaction is open', async () => {
+    await create('undone')
+    const turnOn = () => client.admin().alterTopicConfig('undone', { 'key.index': 'latest' })
+    const aborted = client.producer({ transactionalId: 'undone' }).transaction(async (tx) => {
+      await tx.send({ topic: 'undone', key: 'k', value: '1', partition: 1 - placeOf('k') })
+      throw await errorOf(turnOn())
+    })
+    expect((await errorOf(aborted)).message).to.contain('in another partition')
+    await until(async () =>
+      (await client.admin().describeTopic('undone')).partitions.some((one) => one.highWatermark === 2),
+    )
     await turnOn()
   })
 

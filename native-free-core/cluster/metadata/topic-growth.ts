@@ -16,6 +16,9 @@ interface Growth {
   readonly replicationFactor: number
 }
 
+/** A plain copy keeps each key in its old partition, or mixes up its order. */
+export const howToCopyTable = 'see "Copy a table" in docs/using/keys.md'
+
 /** Throws if the topic can't grow to that many partitions. */
 export function growthOf(image: MetadataImage, { name, partitions, assignment }: AddPartitions): Growth {
   const topic = image.topicByName(name)
@@ -24,7 +27,8 @@ export function growthOf(image: MetadataImage, { name, partitions, assignment }:
   const { kind } = topic.configs
   if (keyIndexModeOf(topic.configs) !== 'none') {
     const what = `with more partitions its ${kind === 'streams' ? 'streams' : 'keys'} could no longer be found`
-    throw new StreamBusError('INVALID_PARTITIONS', `topic ${name}: ${what}; copy it to a larger topic`)
+    const how = kind === 'streams' ? '' : `; ${howToCopyTable}`
+    throw new StreamBusError('INVALID_PARTITIONS', `topic ${name}: ${what}. Copy it to a larger topic${how}`)
   }
   const present = topic.partitions.length
   if (partitions <= present) {

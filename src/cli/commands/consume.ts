@@ -2,8 +2,8 @@
  * `consume TOPIC...`: prints records on stdout, as lines, by template or as JSON.
  * Runs on: main. Touches: the client, stdout (data only), stderr.
  */
-import type { StreamBusError } from '#core/base/errors/streambus-error.js'
-import type { Client, Consumer, FailedAt, StartPoint } from '#src/client/index.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import type { Client, Consumer, ConsumerOptions, FailedAt, StartPoint } from '#src/client/index.js'
 import type { CommandLine } from '../command-line.js'
 import type { Invocation } from '../environment.js'
 import { ExitCode } from '../exit-code.js'
@@ -12,6 +12,7 @@ import { type ConsumeOptions, unreadableError, writerOf } from '../records/consu
 import { isToFile, outputProgress } from '../records/output-progress.js'
 import { recordFilterOf } from '../records/record-filter.js'
 import { RecordPrinter } from '../records/record-printer.js'
+import { TimeOrder } from '../records/time-order.js'
 import { hideProgress, type ProgressLine } from '#src/terminal/progress-line.js'
 import { bytesText, countText } from '#core/base/text/quantities.js'
 import { requireTopic, withClient } from '../with-client.js'
@@ -26,6 +27,7 @@ export async function consume(
   commandLine: CommandLine,
 ): Promise<number> {
   const write = writerOf(options, invocation.isJson, process.stdout.isTTY)
+  if (options.byTime) checkByTime(topics, options)
   await withClient(invocation, async (client) => {
     for (const topic of topics) await requireTopic(invocation, client, topic)
     const { inBroker: filter, here: test } = await recordFilterOf(client, topics[0]!, options)
@@ -52,10 +54,11 @@ async function printRecords(
   const startMs = performance.now()
   const isSkipping = options.skipUnreadable ?? options.skipMessageOnError ?? false
   let unreadable: { readonly error: StreamBusError; readonly at: FailedAt } | undefined
-  const { filter, last, partition: partitions } = options
+  const { filter, partition: partitions } = options
+  const last = lastCountOf(options)
   const isFiltering = filter !== undefined || printer.isFiltering
   const from = last && topics.length === 1 ? await startOfLast(client, { topic, partitions }, last) : startOf(options)
-  const consumer = client.consumer({
+  const consumerOptions: ConsumerOptions = {
     topics,
     filter,
     decode: options.decode,
@@ -73,7 +76,10 @@ async function printRecords(
       }
       return 'skip'
     },
-  })
+  }
+  const consumer = options.byTime
+    ? await inTimeOrder(client, topic, consumerOptions, printer)
+    : client.consumer(consumerOptions)
   const output = new DataOutput(() => void consumer.close())
   const line = outputProgress(invocation, options, consumer, printer)
   await readAll(consumer, output, printer, line)
@@ -89,9 +95,31 @@ async function printRecords(
   printSummary(invocation, topic, printer, readCount, (performance.now() - startMs) / 1000, next, commandLine)
 }
 
+function checkByTime(topics: readonly string[], options: ConsumeOptions): void {
+  if (topics.length > 1) {
+    const remedy = 'Run it for each topic.'
+    throw new StreamBusError('USAGE', `--by-time reads one topic, but ${topics.length} are named`, { remedy })
+  }
+  const last = lastCountOf(options)
+  if (last === undefined) return
+  const remedy = 'Start at a time instead, such as --from -5m.'
+  throw new StreamBusError('USAGE', `--by-time can't start with the last ${countOf(last, 'record')}`, { remedy })
+}
+
+async function inTimeOrder(
+  client: Client,
+  topic: string,
+  options: ConsumerOptions,
+  printer: RecordPrinter,
+): Promise<TimeOrder> {
+  const all = async () => (await client.admin().listOffsets(topic, 'latest')).map(({ partition }) => partition)
+  const partitions = options.partitions ?? (await all())
+  return new TimeOrder(client, options, partitions, () => printer.isDone)
+}
+
 /** Reads until the end, Ctrl-C, or the output is closed. */
 async function readAll(
-  consumer: Consumer,
+  consumer: Consumer | TimeOrder,
   output: DataOutput,
   printer: RecordPrinter,
   line: ProgressLine | undefined,
@@ -114,6 +142,10 @@ async function readAll(
     stopListening()
     await consumer.close()
   }
+}
+
+function lastCountOf({ from, last }: ConsumeOptions): number | undefined {
+  return last ?? (typeof from === 'object' && 'last' in from ? from.last : undefined)
 }
 
 function startOf({ from, last }: ConsumeOptions): StartPoint {

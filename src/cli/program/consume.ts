@@ -35,6 +35,11 @@ export function addConsume(program: Command, environment: CliEnvironment): void 
     .option('-p, --partition <N,...>', 'read only these partitions, such as 3 or 0,2 or 0-5', collectPartitions)
     .option('-n, --max-messages <N>', 'stop after N records', asCount)
     .option('--until-end', "stop at the topic's current end")
+    .addOption(
+      new Option('--by-time', "merge the partitions in order of time, and stop at the topic's current end")
+        .implies({ untilEnd: true })
+        .conflicts('group'),
+    )
     .option(
       '-g, --group <GROUP>',
       'share the partitions with the other consumers of this group, and continue where it was',

@@ -15,6 +15,7 @@ export interface ConsumeOptions extends FilterOptions {
   readonly last?: number
   readonly maxMessages?: number
   readonly untilEnd?: boolean
+  readonly byTime?: boolean
   readonly partition?: readonly number[]
   readonly decode?: boolean
   readonly format?: string

@@ -22,7 +22,7 @@ export function isToFile(): boolean {
 export function outputProgress(
   { isJson }: Invocation,
   options: ConsumeOptions,
-  consumer: Consumer,
+  consumer: Pick<Consumer, 'progress'>,
   printer: RecordPrinter,
 ): ProgressLine | undefined {
   if (options.untilEnd !== true || options.quiet === true || !showsProgress()) return undefined
@@ -39,7 +39,7 @@ export function outputProgress(
 }
 
 /** Returns `scanned 3.10 M of 8.00 M, 1,204 found`, or an empty string if nothing is known yet. */
-function searchText(consumer: Consumer, { printedCount }: RecordPrinter): string {
+function searchText(consumer: Pick<Consumer, 'progress'>, { printedCount }: RecordPrinter): string {
   const { scanned, total } = consumer.progress()
   if (total === 0) return ''
   return `scanned ${shortCountText(scanned)} of ${shortCountText(total)}, ${countText(printedCount)} found`

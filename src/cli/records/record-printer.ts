@@ -15,6 +15,8 @@ export interface PrinterOptions {
   readonly test?: RecordTest | undefined
 }
 
+export type PrintedBatch = Pick<ConsumedBatch, 'topic' | 'partition' | 'forEach'>
+
 export class RecordPrinter {
   printedCount = 0
   /** The total size of the keys and values printed. */
@@ -43,7 +45,7 @@ export class RecordPrinter {
   }
 
   /** Returns the batch's text as a view that is valid until the next call. Throws as `ConsumedBatch.forEach` does. */
-  print(batch: ConsumedBatch): Uint8Array {
+  print(batch: PrintedBatch): Uint8Array {
     this.sink.reset()
     const { topic, partition } = batch
     const { test } = this.options

@@ -2467,7 +2467,7 @@ export type QueueSummary = Message<"streambus.v1.QueueSummary"> & {
   problem: string;
 
   /**
-   * `waiting` is an upper bound, because the topic is too large to count.
+   * `waiting` is only an upper bound.
    *
    * @generated from field: bool upper_bound = 18;
    */
@@ -2976,7 +2976,7 @@ export type DescribeGroupResponse_Lag = Message<"streambus.v1.DescribeGroupRespo
   missing: boolean;
 
   /**
-   * `lag_records` is an upper bound, because the range is too large to count.
+   * `lag_records` is only an upper bound.
    *
    * @generated from field: bool upper_bound = 9;
    */
