@@ -973,7 +973,7 @@ test: 'unit/http/http-api.test.ts > frees the seat',
     },
     {
       what: "Queues in a broker's metrics, of those that it coordinates",
-      limit: `${fixedLimits.queuesInMetrics}, with 13 series each`,
+      limit: `${fixedLimits.queuesInMetrics}, with 14 series each`,
       effect: 'Queues that need a look come first. `streambus_queues_left_out` counts the others.',
       test: 'unit/frontend/queue-figures.test.ts > has a limited number of queues',
     },

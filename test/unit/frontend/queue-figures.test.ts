@@ -36,7 +36,7 @@ describe('a scrape', () => {
     ]
     const [leftOut, ...samples] = queueMetricsOf([...calm, ...odd])
     expect(leftOut).to.eql({ name: 'streambus_queues_left_out', value: 1004 - fixedLimits.queuesInMetrics })
-    expect(samples).to.have.length(13 * fixedLimits.queuesInMetrics)
+    expect(samples).to.have.length(14 * fixedLimits.queuesInMetrics)
     expect(samples.map(({ labels }) => labels.queue)).to.include.members(odd.map(({ group }) => group))
   })
 
