@@ -44,7 +44,7 @@ describe('the figures of queues', () => {
   after(() => fixture.stop())
 
   it('are in the metrics', async () => {
-    const series = await until(() => seriesFor(rootToken).then((all) => all.length === 39 && all))
+    const series = await until(() => seriesFor(rootToken).then((all) => all.length === 42 && all))
     expect(series).to.include.members([
       ...Object.entries({ waiting: 3, delayed: 1, running: 1, retrying: 1, dying: 0 }).map(
         ([state, count]) => `jobs{queue="mails",state="${state}"} ${count}`,
@@ -94,7 +94,7 @@ describe('the figures of queues', () => {
       const series = await seriesFor(token)
       expect(series.filter((line) => line.includes('queue="hidden"')))
         .to.eql(series)
-        .and.have.length(13)
+        .and.have.length(14)
     } finally {
       await ann.close()
     }
