@@ -30,7 +30,8 @@ describe('a batch that has to wait', () => {
   })
 
   async function start({ broker = {}, partitions = 1, plan = {} } = {}): Promise<void> {
-    fixture = await KafkaFixture.start(broker)
+    // On a slow machine, the producer would otherwise move to a second connection in the middle of a scenario.
+    fixture = await KafkaFixture.start({ maxSocketsPerShard: 0, ...broker })
     proxy = await TcpProxy.start(fixture.broker.port, () => plan)
     client = await connect({ server: proxy.address })
     await client.admin().createTopic({ name: topic, partitions })
