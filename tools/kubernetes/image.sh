@@ -29,8 +29,10 @@ cp --recursive "${npm_cli%/bin/*}" "$files/usr/lib/npm"
 ln -s /usr/lib/npm/bin/npm-cli.js "$files/usr/bin/npm"
 
 # The base is also each pod's sandbox, which only has to keep running.
-printf '%s\n' 'FROM scratch' 'COPY files /' 'ENV PATH=/usr/bin HOME=/builder' 'CMD ["sleep", "infinity"]' \
-  >"$work/Containerfile"
+# It has no cache for the loader, which then looks only in the system's own folders.
+library_path=$(xargs dirname <"$work/libraries" | sort -u | paste -sd:)
+printf '%s\n' 'FROM scratch' 'COPY files /' "ENV PATH=/usr/bin HOME=/builder LD_LIBRARY_PATH=$library_path" \
+  'CMD ["sleep", "infinity"]' >"$work/Containerfile"
 printf '%s\n' offline=true "registry=$(npm config get registry)" >"$work/npmrc"
 printf '%s\n' layers locks >"$work/.containerignore"
 build=("${buildah[@]}" build --quiet --isolation chroot --pull-never --format docker)
