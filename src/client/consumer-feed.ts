@@ -188,6 +188,7 @@ export class ConsumerFeed {
   private beforeStart: (() => void)[] = []
   private readonly askedAgain = new Set<string>()
   private isHeld = false
+  private hasWarnedOfLimit = false
   /** No batch is handed out while a page loads the decompressor for one of them. */
   private unpackerLoading: Promise<unknown> | undefined
 
@@ -498,6 +499,7 @@ export class ConsumerFeed {
   private refused(part: FeedPart, error: StreamBusError): void {
     if (this.isClosed || part.isDone) return
     if (error.reason === 'DELETIONS_MISSED') return this.missedDeletions(part, error)
+    if (error.reason === 'SUBSCRIPTION_LIMIT') return this.atLimit(error)
     if (error.name === 'OFFSET_OUT_OF_RANGE') return this.outOfRange(part, error)
     if (error.name === 'UNKNOWN_TOPIC_ID' || error.name === 'UNKNOWN_TOPIC_OR_PARTITION') {
       return this.lookAgain(part.topic)
@@ -510,6 +512,23 @@ export class ConsumerFeed {
     }
     // The tick, or the next connection, tries again.
     if (!error.retriable) this.fail(error)
+  }
+
+  /**
+   * The tick asks again, which helps once other consumers end or further members join. A feed with too many partitions
+   * of its own reads them in turns if they have an end, and can otherwise never follow them all.
+   */
+  private atLimit({ name, message, subject }: StreamBusError): void {
+    const count = this.parts.length
+    const isTooWide = count > Number(subject)
+    if (isTooWide && this.options.untilEnd) return
+    const error = new StreamBusError(name, `the consumer can't subscribe to ${count} partitions: ${message}`, {
+      remedy: 'Spread the partitions over more clients, or raise that limit.',
+      retriable: !isTooWide || this.driver !== undefined,
+    })
+    if (!error.retriable) return this.fail(error)
+    if (!this.hasWarnedOfLimit) this.options.warn(error)
+    this.hasWarnedOfLimit = true
   }
 
   /** A bare offset may belong to a reader that began a moment ago, and a group must keep running. They read on. */

@@ -35,6 +35,8 @@ export type ErrorReason =
   | 'PROVIDER_TOKEN_EXPIRED'
   /** The broker can't check a provider's token now. The subject says why. */
   | 'SIGN_IN_POSTPONED'
+  /** A limit on subscriptions is reached. The subject is the most that the reader could ever have under it. */
+  | 'SUBSCRIPTION_LIMIT'
   /** The other broker has no handler for a call, whose name is the subject. Only brokers get it. */
   | 'UNKNOWN_CALL'
   /** Input seems to be text in the encoding that is the subject. It never leaves its thread. */

@@ -4,6 +4,7 @@
  */
 import { isResumeToken, offsetsOfToken } from '#core/client/resume-token.js'
 import { errorTable } from '#core/base/errors/error-table.js'
+import { withReason } from '#core/base/errors/error-reasons.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { accessOf } from '#core/cluster/metadata/archive-image.js'
 import type { PartitionPlace } from '#core/cluster/metadata/metadata-image.js'
@@ -164,10 +165,11 @@ async function stateInSet(questions: ShardQueries, { partitionId, offset }: Subs
 function refuseSubscription(services: FrontEndServices, { subscriptions, usage }: Caller, id: number): void {
   if (subscriptions.has(id)) throw new StreamBusError('SUBSCRIPTION_EXISTS', `subscription ${id} exists`)
   const { maxSubscriptions, maxSubscriptionsPerConnection } = services.context.config
-  if (subscriptions.size >= maxSubscriptionsPerConnection) {
-    throw services.throttled('maxSubscriptionsPerConnection', maxSubscriptionsPerConnection)
-  }
-  if (usage.isFull('subscriptions', maxSubscriptions)) throw services.throttled('maxSubscriptions', maxSubscriptions)
+  const refusal = (key: string, limit: number): StreamBusError =>
+    withReason(services.throttled(key, limit), { reason: 'SUBSCRIPTION_LIMIT', subject: `${limit}` })
+  if (subscriptions.size >= maxSubscriptionsPerConnection)
+    throw refusal('maxSubscriptionsPerConnection', maxSubscriptionsPerConnection)
+  if (usage.isFull('subscriptions', maxSubscriptions)) throw refusal('maxSubscriptions', maxSubscriptions)
 }
 
 function startOf(wanted: number, state: PartitionState, place: PartitionPlace): number {

@@ -9,6 +9,7 @@
  */
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import { errorTable } from '#core/base/errors/error-table.js'
+import { withReason } from '#core/base/errors/error-reasons.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { FilterProgress, type FromFilter, type ToFilter } from '../workers/filter-messages.js'
 import { headroomBytes } from '#core/base/bytes/block-pool.js'
@@ -94,7 +95,9 @@ export class Filters {
     const count = Array.from(this.sources.values()).filter((source) => source.sender === sender).length
     if (this.sources.size < maxFilters && count < maxFilters / 2) return
     const what = `there are ${this.sources.size} filtered subscriptions, ${count} of them yours`
-    throw new StreamBusError('THROTTLING_QUOTA_EXCEEDED', `${what}; at most ${maxFilters} and half of that may be`)
+    const message = `${what}; at most ${maxFilters} and half of that may be`
+    const error = new StreamBusError('THROTTLING_QUOTA_EXCEEDED', message)
+    throw withReason(error, { reason: 'SUBSCRIPTION_LIMIT', subject: `${maxFilters / 2}` })
   }
 
   post(message: ToFilter): void {

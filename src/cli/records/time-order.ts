@@ -2,6 +2,7 @@
  * Reads the partitions of a topic to their end, and merges them by timestamp. Each partition keeps its own order.
  * Runs on: main. Touches: one consumer for each partition.
  */
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { RecordReader } from '#core/storage/log/record-batch.js'
 import type { BatchReader } from '#src/client/batch-reader.js'
 import type { Client, ConsumedBatch, Consumer, ConsumerOptions, ConsumerProgress } from '#src/client/index.js'
@@ -25,8 +26,15 @@ export class TimeOrder implements AsyncIterable<PrintedBatch> {
   /** Once `isDone` is true, no further record is passed on, and the positions stay where they are. */
   constructor(client: Client, options: ConsumerOptions, partitions: readonly number[], isDone: () => boolean) {
     this.isDone = isDone
+    const failure = new AbortController()
+    // A partition that waits for a subscription would wait for the others, and those wait for its first record.
+    const onWarning = (warning: StreamBusError): void => {
+      if (warning.name === 'THROTTLING_QUOTA_EXCEEDED') failure.abort(tooManyPartitions(partitions.length))
+      else options.onWarning?.(warning)
+    }
+    const shared = { ...options, untilEnd: true, creditBytes, onWarning, signal: failure.signal }
     this.cursors = partitions.map((partition) => {
-      const consumer = client.consumer({ ...options, partitions: [partition], untilEnd: true, creditBytes })
+      const consumer = client.consumer({ ...shared, partitions: [partition] })
       return { partition, consumer, batches: consumer[Symbol.asyncIterator](), reader: undefined }
     })
   }
@@ -71,6 +79,12 @@ export class TimeOrder implements AsyncIterable<PrintedBatch> {
   async close(): Promise<void> {
     await Promise.all(this.cursors.map(({ consumer }) => consumer.close()))
   }
+}
+
+function tooManyPartitions(count: number): StreamBusError {
+  const message = `--by-time reads ${count} partitions at once, and the broker refuses so many subscriptions`
+  const remedy = "Raise the broker's maxSubscriptionsPerConnection, leave out any filter, or choose partitions with -p."
+  return new StreamBusError('THROTTLING_QUOTA_EXCEEDED', message, { remedy })
 }
 
 function timeOf({ reader }: Cursor): number {
