@@ -20,8 +20,9 @@ export interface Programs {
   readonly oldRelease: string
 }
 
-export const oldVersion = '0.18.0'
-const oldCommit = 'a8e11f64'
+/** Older brokers can fence a producer that starts while they stall, which ends the flow on a busy machine. */
+export const oldVersion = '0.22.0'
+const oldCommit = 'fbb10715'
 
 const fails = (program: string, ...args: string[]): boolean => spawnSync(program, args).status !== 0
 
