@@ -220,6 +220,13 @@ for (const frontEnd of frontEnds) {
       expect((await resumed.next()).value!.data).to.equal('\ntwo\n')
     })
 
+    it('sends an append of very many lines as one event', async () => {
+      const text = 'a line\n'.repeat(30_000)
+      await send('PUT', 'lines', text, closing)
+      const events = await Array.fromAsync(streamEvents(await get('lines?offset=-1&live=sse')))
+      expect(events.map(({ data, streamClosed }) => [data === text, streamClosed])).to.deep.equal([[true, true]])
+    })
+
     it('ends the readers of a deleted stream, and refuses its offsets on the next one', async () => {
       const { next } = await send('PUT', 'again', 'old')
       const [events, body] = [await get('again?offset=-1&live=sse'), await get('again?live=body')]

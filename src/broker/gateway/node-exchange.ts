@@ -105,9 +105,9 @@ export class NodeExchange implements Exchange {
     const isEvent = typeof piece === 'string' && piece !== '' && piece.length <= maxEventLength
     const socket =
       isEvent && !('stream' in response) && response.chunkedEncoding && !response.writableEnded && response.socket
-    // The response makes four writes of a chunk, and keeps them until the tick ends. It takes over once the socket is
-    // behind, because it reports when that has drained.
-    if (!socket || !socket.writable || socket.writableLength > 0) return this.output.write(piece)
+    // The response makes four writes of a chunk, so a short event goes straight to the socket, unless it could overtake
+    // a piece. The response holds pieces until the tick ends, and only its own length counts them.
+    if (!socket || !socket.writable || response.writableLength > 0) return this.output.write(piece)
     socket.write(chunkOf(piece))
     return true
   }
