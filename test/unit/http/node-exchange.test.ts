@@ -1,5 +1,5 @@
 /**
- * The pieces of an answer on node:http keep their order, whether they go through the response or straight to its socket.
+ * The pieces of an answer on node:http keep their order, through the response or straight to its socket.
  * Runs on: the test process, with a server on loopback.
  */
 import { once } from 'node:events'
