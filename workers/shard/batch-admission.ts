@@ -6,7 +6,7 @@
 import { readInt64 } from '#core/base/bytes/int64.js'
 import type { TopicConfig } from '#core/base/config/topic-config.js'
 import { errorTable } from '#core/base/errors/error-table.js'
-import { isBadTime } from '#core/storage/log/bad-records.js'
+import { isBadDelay, isBadTime } from '#core/storage/log/bad-records.js'
 import { refusalCode } from '#core/storage/log/batch-refusal.js'
 import { checkCopiedBatch, isCopied, missingRecordsOf } from '#core/storage/log/copied-batch.js'
 import { anyKeys } from '#core/storage/log/key-rules.js'
@@ -56,6 +56,7 @@ export function admitBatch(
   // checked.
   if (lengthBytes > config.maxMessageBytes && !takesCopies) return errorTable.MESSAGE_TOO_LARGE.code
   records.keys = takesCopies ? anyKeys : keys
+  records.dueDelta = Number.NEGATIVE_INFINITY
   const problem = problemOf(bytes, view, at, lengthBytes, facts, config.access !== 'open')
   if (problem !== 'ok') return refusalCode(problem)
   facts.recordCount = view.getInt32(at + BatchLayout.lastOffsetDeltaAt) + 1
@@ -66,6 +67,10 @@ export function admitBatch(
   // A power cut could lose the records or the marker of a transaction that is committed elsewhere.
   if (facts.isTransactional && config.flush !== 'commit') return refusalCode('unsynced')
   if (facts.isTransactional && view.getInt32(at + BatchLayout.leaderEpochAt) < 0) return refusalCode('transactional')
+  if (!takesCopies && hasBadDelay(view, at, config, nowMs)) {
+    facts.refusalDetail = records.dueIndex
+    return refusalCode('delay')
+  }
   if (config.hasAppendTimes) facts.minTimestamp = facts.maxTimestamp = Math.floor(nowMs)
   return takesCopies || config.hasAppendTimes ? 0 : checkTimes(facts, config, nowMs)
 }
@@ -116,6 +121,12 @@ function checkRecords(
   facts.maxTimestamp = baseTimestamp + records.largestDelta
   const areExact = Number.isSafeInteger(facts.minTimestamp) && Number.isSafeInteger(facts.maxTimestamp)
   return areExact ? 'ok' : 'number'
+}
+
+/** A front end has checked the records of a compressed batch. */
+function hasBadDelay(view: DataView, at: number, config: TopicConfig, nowMs: number): boolean {
+  if (records.dueDelta === Number.NEGATIVE_INFINITY) return false
+  return isBadDelay(readInt64(view, at + BatchLayout.baseTimestampAt) + records.dueDelta, config, nowMs)
 }
 
 function checkTimes(facts: BatchFacts, config: TopicConfig, nowMs: number): number {

@@ -31,6 +31,8 @@ export const queueLimits = {
   maxLockMs: 12 * 3_600_000,
   maxBackoffMs: 86_400_000,
   maxDelayMs: 366 * 86_400_000,
+  /** A topic without delay.max.ms takes a delayed record that is due this soon, because clocks differ. */
+  clockSkewMs: 1000,
   reasonCharacters: 1000,
   /** Beyond this much text in a queue's open jobs, reasons are cut to `shortReasonCharacters`. */
   allReasonCharacters: 1_000_000,

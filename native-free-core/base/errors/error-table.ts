@@ -65,8 +65,8 @@ export const errorTable = {
   CLUSTER_AUTHORIZATION_FAILED: row(31, false, 403, 'The client lacks the right to do this to the cluster.',
     'Ask the broker\'s operator for the right in the message.'),
   INVALID_TIMESTAMP: row(32, false, 400, 'A record\'s timestamp is too far from the broker\'s clock.',
-    'Correct the sender\'s clock, or change the topic\'s message.timestamp.before.max.ms and '
-    + 'message.timestamp.after.max.ms.'),
+    'For a delayed job, set the topic\'s delay.max.ms. Otherwise correct the sender\'s clock, or change the topic\'s '
+    + 'message.timestamp.before.max.ms and message.timestamp.after.max.ms.'),
   UNSUPPORTED_SASL_MECHANISM: row(33, false, 400, 'The broker doesn\'t support this way to authenticate.',
     'Authenticate with the mechanism TOKEN.'),
   UNSUPPORTED_VERSION: row(35, false, 400, 'Client and broker have no protocol version in common.',

@@ -11,7 +11,7 @@ import { copyBytes } from '#core/base/bytes/copy-bytes.js'
 import { defaultMaxDecompressedBytes } from '#core/base/config/buffer-sizes.js'
 import type { ThreadGate } from '../fair/thread-gate.js'
 import { errorTable } from '#core/base/errors/error-table.js'
-import { findBadRecords, isBadTime, type TimeLimits } from '#core/storage/log/bad-records.js'
+import { findBadRecords, isBadDelay, isBadTime, type TimeLimits } from '#core/storage/log/bad-records.js'
 import { refusalCode } from '#core/storage/log/batch-refusal.js'
 import { checkCopiedBatch, isCopied, missingRecordsOf } from '#core/storage/log/copied-batch.js'
 import {
@@ -30,7 +30,7 @@ import { maxUnpackedBytes } from '#core/storage/log/unpacked-size.js'
 import type { Principal } from '../auth/principal.js'
 import type { ProducedBatch, ProduceOwner, ProduceTarget } from '../shards/produce-target.js'
 import { mayWait, type WaitingBudget, waitingOverheadBytes } from '../shards/waiting-budget.js'
-import { maxQuickPackedBytes, passesQuickCheck, type QuickUnpack } from './quick-check.js'
+import { maxQuickPackedBytes, passesQuickCheck, type QuickRules, type QuickUnpack } from './quick-check.js'
 import type { Pack } from './packers.js'
 import { type TopicCodec, withRecords } from './topic-codec.js'
 import { UnpackingBudget } from './unpacking-budget.js'
@@ -373,8 +373,8 @@ export class PackedBatches {
     const isCopy = isCopied(batch.view, batch.position, batch.sizeBytes)
     const limits = isCopy ? undefined : this.times?.limitsOf(waiting.produced.partitionId)
     const nowMs = this.times?.nowMs() ?? 0
-    const isRefused = (timestamp: number): boolean => limits !== undefined && isBadTime(timestamp, limits, nowMs)
-    const problem = await checkRecords(waiting, batch, records, () => this.turns.turn(account, 'records'), isRefused)
+    const turn = () => this.turns.turn(account, 'records')
+    const problem = await checkRecords(waiting, batch, records, turn, { limits, nowMs })
     // The search doesn't yield to other work, so a huge batch gets no list.
     if (problem !== 'ok' && batch.recordCount <= recordsPerTurn) {
       const indexes = findBadRecords(batch, { code: codeOf(problem), keys: waiting.keys, limits, nowMs }, records)
@@ -402,7 +402,7 @@ async function checkRecords(
   batch: RecordBatchView,
   records: Uint8Array,
   turn: () => Promise<void> | undefined,
-  isRefused: (timestamp: number) => boolean,
+  { limits, nowMs }: Pick<QuickRules, 'limits' | 'nowMs'>,
 ): Promise<Verdict> {
   const check = new RecordCheck()
   check.keys = isCopied(batch.view, batch.position, batch.sizeBytes) ? anyKeys : waiting.keys
@@ -423,6 +423,11 @@ async function checkRecords(
   const maxTimestamp = baseTimestamp + check.largestDelta
   const minTimestamp = baseTimestamp + check.minDelta
   if (!Number.isSafeInteger(maxTimestamp) || !Number.isSafeInteger(minTimestamp)) return 'number'
+  if (limits !== undefined && isBadDelay(baseTimestamp + check.dueDelta, limits, nowMs)) {
+    waiting.detail = check.dueIndex
+    return 'delay'
+  }
+  const isRefused = (timestamp: number): boolean => limits !== undefined && isBadTime(timestamp, limits, nowMs)
   if (isRefused(maxTimestamp) || isRefused(minTimestamp)) {
     waiting.detail = isRefused(maxTimestamp) ? maxTimestamp : minTimestamp
     return 'timestamp'

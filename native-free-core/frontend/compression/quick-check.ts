@@ -2,7 +2,7 @@
  * Checks a small compressed batch on the spot. Passing it to a thread of libuv and back costs more than unpacking it.
  * Runs on: front-end threads. Touches: the batch (reads).
  */
-import { isBadTime, type TimeLimits } from '#core/storage/log/bad-records.js'
+import { isBadDelay, isBadTime, type TimeLimits } from '#core/storage/log/bad-records.js'
 import { isCopied } from '#core/storage/log/copied-batch.js'
 import type { KeyRules } from '#core/storage/log/key-rules.js'
 import { batchHeaderBytes, type RecordBatchView } from '#core/storage/log/record-batch.js'
@@ -36,7 +36,9 @@ export function passesQuickCheck(batch: RecordBatchView, unpack: QuickUnpack, ru
     const { baseTimestamp, maxTimestamp } = batch
     const minTimestamp = baseTimestamp + check.minDelta
     if (baseTimestamp + check.largestDelta !== maxTimestamp || !Number.isSafeInteger(minTimestamp)) return false
-    return limits === undefined || !(isBadTime(minTimestamp, limits, nowMs) || isBadTime(maxTimestamp, limits, nowMs))
+    if (limits === undefined) return true
+    if (isBadDelay(baseTimestamp + check.dueDelta, limits, nowMs)) return false
+    return !isBadTime(minTimestamp, limits, nowMs) && !isBadTime(maxTimestamp, limits, nowMs)
   } catch {
     // The bytes can't be unpacked, or a timestamp is beyond 2^53 - 1.
     return false

@@ -31,17 +31,19 @@ const maxSkipped = 20_000
 const rangeSpanMs = 1000
 
 /** What a scan has found so far. */
-class Findings {
+export class Findings {
   readonly ranges: FoundRange[] = []
   /** The first offset that it has not dealt with. */
   offset: number
   skippedCount = 0
   firstSkipped: DuePosition
   private readonly order: ScanOrder
+  private readonly nowMs: number
   private left: number
 
-  constructor(order: ScanOrder) {
+  constructor(order: ScanOrder, nowMs: number) {
     this.order = order
+    this.nowMs = nowMs
     this.offset = order.offset
     this.left = order.maxRecords
     this.firstSkipped = order.due
@@ -64,9 +66,11 @@ class Findings {
     while (!this.isFull) {
       if (!reader.next()) return void (this.offset = lastOffset + 1)
       const { offset, timestamp: timeMs } = reader
-      const isLater = hasDelays && timeMs >= 0 && isDelayed(reader)
+      // Without an index of due times, a record that isn't due yet waits in the window.
+      const isLater = (hasDelays ? timeMs >= 0 : timeMs > this.nowMs) && isDelayed(reader)
       const keyHash = isOrdered ? keyHashOf(reader) : -1
-      if (isLater && (timeMs > due.dueMs || (timeMs === due.dueMs && offset >= due.offset))) this.skip(offset, timeMs)
+      const isAfterCursor = timeMs > due.dueMs || (timeMs === due.dueMs && offset >= due.offset)
+      if (isLater && hasDelays && isAfterCursor) this.skip(offset, timeMs)
       else if (isLater || keyHash >= 0)
         this.add({ offset, count: 1, timeMs, keyHash, isDelayed: isLater, isBatch: false })
       else this.addPlain(offset, timeMs)
@@ -94,6 +98,11 @@ class Findings {
     this.left -= range.count
     this.offset = range.offset + range.count
   }
+}
+
+function hasDelayed(reader: RecordReader): boolean {
+  while (reader.next()) if (isDelayed(reader)) return true
+  return false
 }
 
 export class LogScanner {
@@ -154,17 +163,22 @@ export class LogScanner {
 
   private async findIn(piece: Piece, order: ScanOrder): Promise<Partial<ScanResult>> {
     const { queues, context } = this.services
-    const findings = new Findings(order)
     const account = this.accountOf(order)
     await context.router.turns.turn(account, 'records')
+    const nowMs = context.loop.timeMs()
+    const findings = new Findings(order, nowMs)
     for (let at = indexIn(piece, order.offset); at < piece.batches.length && !findings.isFull; at++) {
       const batch = piece.batches[at]!
       const { view } = batch
+      const isPlain = !order.hasDelays && !order.isOrdered && view.recordCount > view.lastOffsetDelta
       if (view.isControl || view.recordCount === 0) findings.offset = view.lastOffset + 1
-      else if (!order.hasDelays && !order.isOrdered && view.recordCount > view.lastOffsetDelta) findings.addBatch(view)
+      else if (isPlain && view.maxTimestamp <= nowMs) findings.addBatch(view)
       else {
-        const open = queues.cache.open(piece, batch, account)
-        findings.addRecords((open instanceof Promise ? await open : open).readerFrom(findings.offset), view.lastOffset)
+        const opening = queues.cache.open(piece, batch, account)
+        const open = opening instanceof Promise ? await opening : opening
+        // A batch from a producer whose clock is ahead stays whole.
+        if (isPlain && !hasDelayed(open.readerFrom(findings.offset))) findings.addBatch(view)
+        else findings.addRecords(open.readerFrom(findings.offset), view.lastOffset)
       }
     }
     const { ranges, offset, skippedCount, firstSkipped: due } = findings

@@ -18,21 +18,25 @@ const recordProblems: Partial<Record<BatchProblem, string>> = {
     'librdkafka partitioner=murmur2_random',
   headerCount: 'the record has more than 10,000 headers',
   headerName: 'the record has a header whose name is null or not UTF-8',
+  delay:
+    'the record has the header streambus-delay and is not due yet, but its topic takes no delayed jobs; ' +
+    "set the topic's delay.max.ms",
 }
 
 const limitsByConfigs = new WeakMap<TopicImage['configs'], TimeLimits | undefined>()
 
-/** Returns undefined if the topic takes any timestamp. */
+/** Returns undefined if the topic takes only copies, which their source has accepted. */
 export function timeLimitsOf({ configs }: TopicImage): TimeLimits | undefined {
   if (limitsByConfigs.has(configs)) return limitsByConfigs.get(configs)
   const all = effectiveTopicConfig(configs)
-  const limits =
-    all['message.timestamp.type'] === 'LogAppendTime' || isMigrating(configs)
-      ? undefined
-      : {
-          timestampBeforeMaxMs: Number(all['message.timestamp.before.max.ms']),
-          timestampAfterMaxMs: timestampAfterMaxMsOf(all),
-        }
+  const takesAny = all['message.timestamp.type'] === 'LogAppendTime'
+  const limits = isMigrating(configs)
+    ? undefined
+    : {
+        timestampBeforeMaxMs: takesAny ? Number.POSITIVE_INFINITY : Number(all['message.timestamp.before.max.ms']),
+        timestampAfterMaxMs: takesAny ? Number.POSITIVE_INFINITY : timestampAfterMaxMsOf(all),
+        hasDelays: hasDelays(configs),
+      }
   limitsByConfigs.set(configs, limits)
   return limits
 }

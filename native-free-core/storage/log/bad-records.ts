@@ -4,12 +4,14 @@
  */
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import type { TopicConfig } from '#core/base/config/topic-config.js'
+import { queueLimits } from '#core/base/config/queue-limits.js'
 import { errorTable } from '#core/base/errors/error-table.js'
 import { problemIn } from './batch-refusal.js'
+import { isDelayed } from './delayed-record.js'
 import { isMisplaced, type KeyRules } from './key-rules.js'
 import { type RecordBatchView, RecordReader } from './record-batch.js'
 
-export type TimeLimits = Pick<TopicConfig, 'timestampBeforeMaxMs' | 'timestampAfterMaxMs'>
+export type TimeLimits = Pick<TopicConfig, 'timestampBeforeMaxMs' | 'timestampAfterMaxMs' | 'hasDelays'>
 
 export interface Refused {
   /** See batch-refusal.ts. */
@@ -23,6 +25,11 @@ export interface Refused {
 export function isBadTime(timestamp: number, limits: TimeLimits, nowMs: number): boolean {
   if (timestamp - nowMs > limits.timestampAfterMaxMs) return true
   return timestamp !== -1 && Math.min(nowMs - timestamp, Number.MAX_SAFE_INTEGER) > limits.timestampBeforeMaxMs
+}
+
+/** Only a topic with `delay.max.ms` has an index of due times. `dueMs` is the timestamp of a delayed record. */
+export function isBadDelay(dueMs: number, limits: TimeLimits, nowMs: number): boolean {
+  return dueMs - nowMs > queueLimits.clockSkewMs && !limits.hasDelays
 }
 
 /** Returns the indexes of the first records that break the same rule. A compressed batch needs its `records`. */
@@ -45,6 +52,8 @@ function testFor({ code, keys, limits, nowMs }: Refused): ((record: RecordReader
   if (problemIn(code) === 'keyless') return (record) => record.keyStart < 0
   if (problemIn(code) === 'misplacedKey')
     return ({ bytes, keyStart, keyEnd }) => keyStart >= 0 && isMisplaced(keys, bytes, keyStart, keyEnd)
-  if (code !== errorTable.INVALID_TIMESTAMP.code || limits === undefined) return undefined
+  if (limits === undefined) return undefined
+  if (problemIn(code) === 'delay') return (record) => isBadDelay(record.timestamp, limits, nowMs) && isDelayed(record)
+  if (code !== errorTable.INVALID_TIMESTAMP.code) return undefined
   return (record) => isBadTime(record.timestamp, limits, nowMs)
 }

@@ -1,6 +1,6 @@
 /**
- * What a queue needs to know of a record: whether it is delayed, and the hash of its key. On a topic with
- * `delay.max.ms`, a record with the header `streambus-delay` is due at its timestamp.
+ * What a queue needs to know of a record: whether it is delayed, and the hash of its key. A record with the header
+ * `streambus-delay` is due at its timestamp.
  * Runs on: every thread, and browsers. Touches: the bytes it is given.
  */
 import { murmur2 } from './murmur2.js'
@@ -20,7 +20,7 @@ export function isDelayed({ bytes, headersStart, headerCount }: RecordReader): b
   for (let index = 0; index < headerCount && !isFound; index++) {
     const nameBytes = cursor.int32()
     const nameStart = cursor.skip(nameBytes)
-    isFound = nameBytes === delayHeader.length && hasNameAt(bytes, nameStart)
+    isFound = isDelayHeaderAt(bytes, nameStart, nameBytes)
     cursor.skip(Math.max(0, cursor.int32()))
   }
   // The cursor must not keep a large batch alive.
@@ -28,7 +28,8 @@ export function isDelayed({ bytes, headersStart, headerCount }: RecordReader): b
   return isFound
 }
 
-function hasNameAt(bytes: Uint8Array, start: number): boolean {
+export function isDelayHeaderAt(bytes: Uint8Array, start: number, nameBytes: number): boolean {
+  if (nameBytes !== delayHeader.length) return false
   for (let index = 0; index < delayHeader.length; index++) {
     if (bytes[start + index] !== delayHeader.charCodeAt(index)) return false
   }

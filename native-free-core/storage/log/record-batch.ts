@@ -163,6 +163,7 @@ export const batchProblems = {
   copied: ['INVALID_TOPIC_EXCEPTION', 'is a copy, but its topic is not being migrated'],
   misplaced: ['OUT_OF_ORDER_SEQUENCE_NUMBER', 'is a copy that does not begin at the end of the log'],
   misplacedKey: ['INVALID_RECORD', 'has a key that belongs in another partition; in librdkafka, use murmur2_random'],
+  delay: ['INVALID_TIMESTAMP', 'has a record with the header streambus-delay, but its topic lacks delay.max.ms'],
 } as const satisfies Record<string, readonly [ErrorName, string]>
 
 export type BatchProblem = keyof typeof batchProblems

@@ -6,6 +6,7 @@
  * in place: a function that returns value and position took 6 ns more. Nothing is allocated or thrown.
  */
 import { isUtf8 } from '#core/base/bytes/utf8.js'
+import { isDelayHeaderAt } from './delayed-record.js'
 import { anyKeys, isMisplaced } from './key-rules.js'
 import { type BatchProblem, maxRecordHeaders, minRecordBytes } from './record-batch.js'
 import { maxVarint32Bytes, maxVarint64Bytes } from './varint.js'
@@ -17,6 +18,9 @@ export class RecordCheck {
   /** The smallest and largest timestamp deltas of the records checked so far. */
   minDelta = Number.POSITIVE_INFINITY
   largestDelta = Number.NEGATIVE_INFINITY
+  /** The largest timestamp delta among the delayed ones, and the record that has it. */
+  dueDelta = Number.NEGATIVE_INFINITY
+  dueIndex = -1
   /** Where the records checked so far end. */
   position = 0
   /** The record with the problem, or the last one checked, counted from 0. */
@@ -31,11 +35,14 @@ export class RecordCheck {
   /** The position after the long varint or headers that were read last, or -1 if they are invalid. */
   private after = 0
   private headerProblem: BatchProblem = 'headers'
+  /** The headers that were read last delay their record. */
+  private isDelayed = false
 
   /** Checks a batch whose `count` records are in bytes[start, end). */
   check(bytes: Uint8Array, start: number, end: number, count: number): BatchProblem | 'ok' {
     this.minDelta = Number.POSITIVE_INFINITY
     this.largestDelta = Number.NEGATIVE_INFINITY
+    this.dueDelta = Number.NEGATIVE_INFINITY
     this.missingCount = 0
     const problem = this.walk(bytes, start, end, 0, count)
     return problem === 'ok' && this.position !== end ? 'records' : problem
@@ -128,6 +135,10 @@ export class RecordCheck {
       else {
         at = this.headersEnd(bytes, at, stop)
         if (at < 0) return this.headerProblem
+        if (this.isDelayed && delta > this.dueDelta) {
+          this.dueDelta = delta
+          this.dueIndex = index
+        }
         if (this.headersLeft <= 0) until = index + 1
       }
       if (at !== stop) return 'recordLength'
@@ -157,11 +168,13 @@ export class RecordCheck {
     if (at < 0 || count < 0 || count > (stop - at) / 2) return this.refuseHeader('headers')
     if (count > maxRecordHeaders) return this.refuseHeader('headerCount')
     this.headersLeft -= count
+    this.isDelayed = false
     for (let index = 0; index < count; index++) {
       const nameBytes = this.int32(bytes, at, stop)
       at = this.after
       if (at < 0 || nameBytes > stop - at) return this.refuseHeader('headers')
       if (nameBytes < 0 || !isUtf8(bytes, at, at + nameBytes)) return this.refuseHeader('headerName')
+      this.isDelayed ||= isDelayHeaderAt(bytes, at, nameBytes)
       const valueBytes = this.int32(bytes, at + nameBytes, stop)
       at = this.after
       if (at < 0 || valueBytes < -1 || valueBytes > stop - at) return this.refuseHeader('headers')

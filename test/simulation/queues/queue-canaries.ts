@@ -10,6 +10,7 @@ import { ScanResults } from '#core/coordinators/share/scan-results.js'
 import { ShareCoordinator } from '#core/coordinators/share/share-coordinator.js'
 import { ShareGroup } from '#core/coordinators/share/share-group.js'
 import { Watchers } from '#core/coordinators/share/watchers.js'
+import { Findings } from '#core/frontend/queues/log-scanner.js'
 import { patch } from '../canaries.js'
 
 type Canary = () => () => void
@@ -81,7 +82,10 @@ export const queueCanaries: Readonly<Record<string, Canary>> = {
     real(group, window, Object.assign(run, { ending: 'giveBack' }))
   }),
   '5-backoffs-end-early': replacing(JobWindow, 'endBackoffs', (_, real, nowMs) => real(nowMs + 200)),
-  '5-early-jobs-do-not-wait': ordering({ hasDelays: false }),
+  '5-early-jobs-do-not-wait': replacing(Findings, 'addRecords', (owner, real, reader, lastOffset) => {
+    Object.assign(owner, { order: { ...owner['order'], hasDelays: false }, nowMs: Number.POSITIVE_INFINITY })
+    real(reader, lastOffset)
+  }),
   '5-aborted-records-are-jobs': ordering({ isCommitted: false }),
   '6-failed-letters-count-as-stored': replacing(FeedOrders, 'lettersStored', (_, real, asked) => {
     real({ ...asked, stored: Array.from({ length: 100 }, (_item, index) => index) })
