@@ -3,6 +3,7 @@
  * Runs on: every thread. Touches: nothing.
  */
 import { StreamBusError } from '../errors/streambus-error.js'
+import { nameHashOf } from '../text/name-alias.js'
 import { parseQuantity } from './quantity.js'
 import { queueLimits } from './queue-limits.js'
 
@@ -67,11 +68,19 @@ export const queueSettingTable = {
 export type QueueSettingName = keyof typeof queueSettingTable
 export const queueSettingRows: Readonly<Record<string, QueueSettingRow>> = queueSettingTable
 
+/** `NAME.dead`. A name that leaves no space for that is cut, and gets a hash that tells it from similar ones. */
+export function defaultLetterTopic(group: string): string {
+  const maxCharacters = queueLimits.nameCharacters - '.dead'.length
+  if (group.length <= maxCharacters) return `${group}.dead`
+  const mark = `-${nameHashOf(group)}`
+  return `${group.slice(0, maxCharacters - mark.length)}${mark}.dead`
+}
+
 /** The settings of a queue that our own clients create. */
 export function ownQueueEntries(group: string): QueueEntries {
   return {
     'errors.deadletterqueue.copy.record.enable': 'true',
-    'errors.deadletterqueue.topic.name': `${group}.dead`,
+    'errors.deadletterqueue.topic.name': defaultLetterTopic(group),
     'queue.backoff': '1s..1m',
     'share.auto.offset.reset': 'earliest',
     'share.isolation.level': 'read_committed',

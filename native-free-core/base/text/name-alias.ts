@@ -13,7 +13,12 @@ export function aliasOf(name: string): string {
   if (name.length <= longestPlainName && !/^\.{0,2}$|(?![\u0080-\u009f])\p{Cc}/u.test(name)) return name
   // Half of a surrogate pair can't be encoded.
   const head = name.slice(0, headCharacters).replace(/[\ud800-\udbff]$/, '')
-  return `${visibleInLine(head) || '(empty)'}~${hashOf(name, 0x0100_0193)}${hashOf(name, 0x5bd1_e995)}`
+  return `${visibleInLine(head) || '(empty)'}~${nameHashOf(name)}`
+}
+
+/** Twelve hexadecimal digits. */
+export function nameHashOf(name: string): string {
+  return hashOf(name, 0x0100_0193) + hashOf(name, 0x5bd1_e995)
 }
 
 /** An ordinary name can have this form too. */
