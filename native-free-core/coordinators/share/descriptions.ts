@@ -211,14 +211,15 @@ export class Descriptions {
       return { reason: 'behindKey', text: `behind job ${behind}, which has the same key`, behind }
     }
     if (group.hasWorkers && window.isSuspect(run)) {
-      return { reason: 'suspect', text: 'waits for an idle worker, to run alone, because its worker died or hung' }
+      const cause = reason === '' ? 'a member has released it, perhaps with others' : reason
+      return { reason: 'suspect', text: `waits for an idle worker, to run alone, because ${cause}` }
     }
-    const earlier = window.runs.all().filter(({ state, rank }) => state === 'ready' && rank < run.rank)
-    return this.inLine(
-      group,
-      window,
-      earlier.reduce((sum, { count }) => sum + count, offset - run.offset),
-    )
+    // An older job that waits for its key keeps its rank, and so goes first once the key is free.
+    const earlier = { ready: offset - run.offset, behind: 0 }
+    for (const { state, rank, count } of window.runs.all()) {
+      if ((state === 'ready' || state === 'behind') && rank < run.rank) earlier[state] += count
+    }
+    return this.inLine(group, window, earlier)
   }
 
   private ofOther(
@@ -247,14 +248,15 @@ export class Descriptions {
       const text = `not read yet, because ${count} jobs of its partition run, back off or wait for their key`
       return { reason: 'windowFull', text }
     }
-    return this.inLine(group, window, counts.ready + counts.behind + Math.max(0, offset - Math.max(0, cursors.offset)))
+    const unreadCount = Math.max(0, offset - Math.max(0, cursors.offset))
+    return this.inLine(group, window, { ready: counts.ready + unreadCount, behind: counts.behind })
   }
 
   private delayed(atMs: number): Answer {
     return { reason: 'delayed', text: `due in ${roundedSpanText(Math.max(0, atMs - this.parts.clock.nowMs))}`, atMs }
   }
 
-  private inLine(group: ShareGroup, window: JobWindow, ahead: number): Answer {
+  private inLine(group: ShareGroup, window: JobWindow, { ready, behind }: Record<'ready' | 'behind', number>): Answer {
     if (!group.hasWorkers) return { reason: 'noWorker', text: 'the queue has no worker' }
     if (isBlockedByLetters(group)) {
       return { reason: 'deadLetter', text: 'the queue hands out nothing until its dead letters are stored' }
@@ -264,10 +266,10 @@ export class Descriptions {
       const text = `${count} jobs of its partition run, which is share.partition.max.record.locks`
       return { reason: 'locksTaken', text }
     }
-    const text =
-      ahead === 0
-        ? 'next in line; all workers are busy'
-        : `${countText(ahead)} ${ahead === 1 ? 'job is' : 'jobs are'} ahead of it`
+    const ahead = ready + behind
+    if (ahead === 0) return { reason: 'queued', text: 'next in line; all workers are busy', ahead }
+    const keyed = behind === 0 ? '' : `, including ${countText(behind)} that will go first as soon as their key is free`
+    const text = `${countText(ahead)} ${ahead === 1 ? 'job is' : 'jobs are'} ahead of it${keyed}`
     return { reason: 'queued', text, ahead }
   }
 }

@@ -32,6 +32,15 @@ describe('why a job waits', () => {
     expect(queue.why(2)).to.include({ reason: 'queued', text: '1 job is ahead of it' })
   })
 
+  it('queued: counts the older jobs that wait for their key, because they go first', () => {
+    const queue = new ShareFixture().open(ordered)
+    queue.feed(keyed((offset) => (offset < 200 ? offset % 4 : offset))(0, 201))
+    queue.take('a', 2)
+    const text = '198 jobs are ahead of it, including 196 that will go first as soon as their key is free'
+    expect(queue.why(200)).to.include({ reason: 'queued', ahead: 198, text })
+    expect(queue.why(201).text).to.match(/^199 jobs are ahead of it, including 196 /)
+  })
+
   it('delayed: gives the due time, before and after the log cursor has passed the record', () => {
     const queue = queueWith()
     const dueMs = startMs + 3 * 86_400_000
