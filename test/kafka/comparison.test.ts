@@ -5,6 +5,7 @@
 import { expect } from 'chai'
 import { seedOfRun } from '../../bench/support/random.js'
 import { type KafkaBrokers, oneBroker } from './brokers.js'
+import { deliveryLimit, type Ending, outcomesOf, values } from './comparison/bad-neighbour.js'
 import { differencesOf, play, shareWave, waves } from './comparison/compare.js'
 import { differences } from './comparison/differences.js'
 import type { Round, Script } from './comparison/player.js'
@@ -19,6 +20,7 @@ group.consumer.assignment.interval.ms=0
 group.consumer.assignor.offload.enable=false
 group.share.assignment.interval.ms=0
 group.share.assignor.offload.enable=false
+group.share.min.heartbeat.interval.ms=500
 group.share.min.record.lock.duration.ms=1000
 `
 const patterns = differences.flatMap(({ lines = [] }) => lines)
@@ -76,4 +78,24 @@ describe('the answers of Kafka and of StreamBus', () => {
     const rounds = Array.from({ length: 10 }, (_, index) => ({ seed: seed + 1 + index, versions: 'mixed' as const }))
     await expectListed(seed, rounds, 'more seeds')
   })
+
+  async function expectGoodRecordsDone(...endings: Ending[]): Promise<void> {
+    const [theirs, ours] = await Promise.all(
+      [kafka, brokers[0]!].map(({ bootstrap }) => outcomesOf(bootstrap, endings)),
+    )
+    for (const ending of endings) {
+      const done = values.filter((value) => value !== 'bad' || ending === 'accept')
+      const deliveries = ending === 'accept' || ending === 'reject' ? 1 : deliveryLimit
+      expect(theirs![ending], `Kafka: ${ending}`).to.deep.equal({ done, deliveries })
+      expect(ours![ending], `StreamBus: ${ending}`).to.deep.equal({ done, deliveries })
+    }
+  }
+
+  it("cost Java's share consumer no good record if it accepts, releases, rejects or closes on a bad one", () =>
+    expectGoodRecordsDone('accept', 'release', 'reject', 'close'))
+
+  it("cost Java's share consumer no good record if a bad one kills it (long)", () => expectGoodRecordsDone('kill'))
+
+  it("cost Java's share consumer no good record if it hangs on a bad one (long)", () =>
+    expectGoodRecordsDone('timeout'))
 })

@@ -97,6 +97,8 @@ export const shareWorkers = {
   'confluent-kafka': inPython('confluent-kafka', 'test/kafka/share-workers/share_worker.py'),
 }
 
+export const batchWorker = inJava('test/kafka/share-workers/BatchWorker.java')
+
 /** The tests that ship in franz-go's module, compiled where Go keeps it. */
 export const soakProbes = {
   java: inJava('test/chaos/soak/Probe.java'),

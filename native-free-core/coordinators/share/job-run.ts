@@ -19,7 +19,10 @@ export class JobRun {
   /** By the wall clock: when its last lock began, or when the backoff ends. */
   atMs = 0
   attempts = 0
-  /** How many attempts in a row ended without a word from the worker. */
+  /**
+   * How many attempts in a row ended without a word from the worker. It is 1 after a release by one of Kafka's members,
+   * because another job may have caused that too.
+   */
   losses = 0
   /** -1 unless the queue is ordered and the record has a key. */
   keyHash = -1
@@ -40,6 +43,8 @@ export class JobRun {
   deadlineMs = 0
   /** How the lock ends when its deadline has passed. */
   ending: 'giveBack' | 'release' | 'lost' = 'lost'
+  /** The connection that fetched it has ended, so it is locked only while its member sends heartbeats. */
+  isDetached = false
   /** Its neighbours in the line of its key. */
   before: JobRun | undefined
   after: JobRun | undefined

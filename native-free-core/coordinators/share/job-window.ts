@@ -135,6 +135,7 @@ export class JobWindow {
 
   private admit(run: JobRun): void {
     if (run.keyHash >= 0) {
+      assert(run.count === 1, 'jobs with a key share a run')
       run.before = this.lines.get(run.keyHash)
       if (run.before !== undefined) run.before.after = run
       this.lines.set(run.keyHash, run)
@@ -158,6 +159,10 @@ export class JobWindow {
 
   /** Changes a run's state. Set `atMs`, `attempts` and `losses` first. */
   move(run: JobRun, state: RunState, reason = run.reason): void {
+    if (state === 'locked') {
+      assert(run.state === 'ready', 'a job gets a second holder')
+      assert(run.before === undefined && run.after?.state !== 'locked', 'an ordered key runs two jobs')
+    }
     if (run.state === 'locked' && this.counts.locked >= this.owner.config.maxLocks) this.owner.hasNewWork = true
     if (run.state === 'dying') this.dying.delete(run)
     this.counts[run.state] -= run.count
@@ -179,7 +184,7 @@ export class JobWindow {
     this.owner.hasNewWork = true
   }
 
-  /** A job that may have killed its worker runs alone, so that it can't take others with it. */
+  /** A job that may have failed because of another, or made others fail, runs alone. */
   isSuspect({ losses, attempts }: JobRun): boolean {
     return losses >= 2 || (losses === 1 && attempts + 1 >= this.owner.config.maxAttempts)
   }

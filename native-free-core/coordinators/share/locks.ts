@@ -7,6 +7,7 @@
  *     +--- backoff <--+--> dying --its letter is stored--> done      (rejected, or out of attempts)
  */
 import { queueLimits } from '#core/base/config/queue-limits.js'
+import { assert } from '#core/base/errors/assert.js'
 import { shown } from '../common/names.js'
 import type { JobRun } from './job-run.js'
 import type { JobWindow } from './job-window.js'
@@ -24,6 +25,10 @@ import type { ShareParts } from './share-parts.js'
 
 /** Locks that end at nearly the same time are found by one pass over all locks. */
 const expiryPauseMs = 50
+/** How late a heartbeat may be that shows that a member has outlived its connection. */
+const heartbeatSlackMs = 2000
+/** A member that closes has fetches waiting at other brokers for a moment, and would release what they bring. */
+const closingMs = 5000
 const lostReason = 'its worker died or hung'
 
 type Taken = Map<JobWindow, LockedRange[]>
@@ -100,6 +105,7 @@ export class Locks {
   private takeSuspect(group: ShareGroup, worker: Worker, windows: JobWindow[], asked: Asked<'take'>, taken: Taken) {
     const window = windows.find((one) => one.suspects.first !== undefined && one.counts.locked < group.config.maxLocks)
     if (window === undefined) return false
+    if (this.parts.clock.steadyMs - (group.members.get(worker.id)?.closedMs ?? -never) < closingMs) return true
     if (worker.runs.size > 0) {
       const { draining } = group
       const isVacant = draining === undefined || draining.runs.size === 0
@@ -129,7 +135,9 @@ export class Locks {
     run.lockedMs = steadyMs
     run.deadlineMs = steadyMs + asked.lockMs
     run.ending = 'lost'
+    run.isDetached = false
     window.move(run, 'locked', '')
+    worker.hasCompany = worker.runs.size > 0 || run.count > 1
     worker.runs.set(run, window)
     group.expireBy(run.deadlineMs)
     return run
@@ -166,14 +174,15 @@ export class Locks {
     return front
   }
 
-  private end(group: ShareGroup, window: JobWindow, run: JobRun, { outcome, delayMs, reason }: Settled): void {
+  private end(group: ShareGroup, window: JobWindow, run: JobRun, { outcome, lock, delayMs, reason }: Settled): void {
     if (outcome === 'renew') return this.prolong(group, run)
+    if (outcome === 'gone') return this.expire(group, window, run)
+    if (outcome === 'release' && lock < 0) return this.releaseUnjudged(group, window, run)
     unlock(group, run)
     if (outcome === 'giveBack') return giveBack(window, run)
     run.losses = 0
     if (outcome === 'release') return this.retry(group, window, run, reason, delayMs)
     if (outcome === 'reject') return this.fail(group, window, run, reason || 'its worker rejected it')
-    if (outcome === 'gone') return this.expire(group, window, run)
     group.totals.done += run.count
     window.move(run, 'done')
   }
@@ -230,15 +239,25 @@ export class Locks {
 
   private lose(group: ShareGroup, window: JobWindow, run: JobRun): void {
     const { isAlone, ending } = run
+    if (ending === 'release') return this.releaseUnjudged(group, window, run)
     unlock(group, run)
     if (ending === 'giveBack') return giveBack(window, run)
-    if (ending === 'release') return this.retry(group, window, run, '')
     run.losses++
-    // Another job of that worker may be to blame, so a letter needs an attempt without company.
-    const { maxAttempts, deadLetterTopic } = group.config
-    const mayBeInnocent = run.attempts >= maxAttempts && !isAlone && deadLetterTopic !== ''
-    if (mayBeInnocent) window.move(run, 'ready', lostReason)
+    // Another job of that worker may be to blame, so a job fails for good only in an attempt without company.
+    if (run.attempts >= group.config.maxAttempts && !isAlone) window.move(run, 'ready', lostReason)
     else this.retry(group, window, run, lostReason)
+  }
+
+  /**
+   * Kafka's members release all that they have polled when one record fails, and so does closing. As in Kafka, the last
+   * attempt is therefore alone.
+   */
+  private releaseUnjudged(group: ShareGroup, window: JobWindow, run: JobRun): void {
+    const hadCompany = !run.isAlone && group.workers.get(run.worker)!.hasCompany
+    unlock(group, run)
+    run.losses = 1
+    if (run.attempts >= group.config.maxAttempts && hadCompany) window.move(run, 'ready')
+    else this.retry(group, window, run, '')
   }
 
   // ---- time
@@ -252,7 +271,7 @@ export class Locks {
       const limitMs = timeoutMs > 0 ? run.lockedMs + timeoutMs : never
       if (run.deadlineMs > steadyMs) run.deadlineMs = Math.min(limitMs, steadyMs + (lockMs || run.lockMs))
       group.expireBy(run.deadlineMs)
-      count += run.count
+      if (run.deadlineMs > steadyMs) count += run.count
     }
     return count
   }
@@ -263,10 +282,20 @@ export class Locks {
     // A worker that has lost its connection may still run the job, so the next one of that key waits for the lock.
     if (group === undefined || worker === undefined || (how === 'lost' && group.config.isOrdered)) return {}
     const windows = from === null ? undefined : new Set(windowsIn(group, from))
+    const { steadyMs } = this.parts.clock
+    const { heartbeatMs, sessionMs } = group.config
+    const member = group.members.get(workerId)
+    // Clients and brokers close idle connections, so only a missing heartbeat shows that a member has died.
+    if (how === 'lost' && member !== undefined) group.keepDetached(workerId, steadyMs + heartbeatMs + heartbeatSlackMs)
     for (const [run, window] of worker.runs) {
       if (windows?.has(window) === false) continue
-      run.deadlineMs = -never
-      run.ending = how
+      if (how === 'release' && member !== undefined) member.closedMs = steadyMs
+      if (how === 'lost' && member !== undefined) run.isDetached = true
+      // Java's consumer leaves its group during a long job, after max.poll.interval.ms, and still works on it.
+      else if (how !== 'lost' || steadyMs - run.lockedMs < sessionMs) {
+        run.deadlineMs = -never
+        run.ending = how
+      }
     }
     worker.seenMs = -never
     this.expireLocks(group)
@@ -279,8 +308,9 @@ export class Locks {
     let [nextMs, left] = [never, maxRangesPerStep]
     for (const worker of group.workers.values()) {
       for (const [run, window] of worker.runs) {
-        if (run.deadlineMs <= steadyMs && left-- > 0) this.lose(group, window, run)
-        else nextMs = Math.min(nextMs, run.deadlineMs)
+        const endMs = run.isDetached ? Math.min(run.deadlineMs, worker.silentMs) : run.deadlineMs
+        if (endMs <= steadyMs && left-- > 0) this.lose(group, window, run)
+        else nextMs = Math.min(nextMs, endMs)
       }
       const goneMs = worker.seenMs + presenceMs
       if (goneMs > steadyMs) nextMs = Math.min(nextMs, goneMs)
@@ -339,7 +369,8 @@ function holds(window: JobWindow, worker: string, { offset, count, lock }: Settl
 
 function unlock(group: ShareGroup, run: JobRun): void {
   const worker = group.workers.get(run.worker)!
-  worker.runs.delete(run)
+  const wasHeld = worker.runs.delete(run)
+  assert(wasHeld && run.state === 'locked', "a lock ends that its worker doesn't hold")
   if (worker.runs.size === 0 && (run.isAlone || group.draining === worker)) group.hasNewWork = true
   run.isAlone = false
 }

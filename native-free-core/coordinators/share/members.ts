@@ -39,6 +39,7 @@ export class Members {
     const member = this.admit(group, known, asked, principal)
     member.seenMs = this.parts.clock.steadyMs
     group.expireBy(member.seenMs + group.config.sessionMs)
+    group.keepDetached(memberId, member.seenMs + group.config.sessionMs)
     const { assignment, isComplete } = this.assignmentOf(group, member)
     const text = JSON.stringify(assignment)
     const isChanged = text !== member.sent
@@ -99,7 +100,7 @@ export class Members {
     return names.flatMap((name) => this.parts.topics.topicByName(name) ?? [])
   }
 
-  /** Removes the members whose sessions have ended. Their locks run out by themselves. */
+  /** Removes the members whose sessions have ended. Their locks run out by themselves, unless they are detached. */
   expire(group: ShareGroup): void {
     const silent = [...group.members].filter(
       ([, { seenMs }]) => seenMs + group.config.sessionMs <= this.parts.clock.steadyMs,
@@ -110,6 +111,7 @@ export class Members {
   private remove(group: ShareGroup, memberId: string): void {
     group.members.delete(memberId)
     if (group.workers.get(memberId)?.runs.size === 0) group.workers.delete(memberId)
+    group.keepDetached(memberId, this.parts.clock.steadyMs)
     group.storeMember(memberId)
     this.raiseEpoch(group)
   }

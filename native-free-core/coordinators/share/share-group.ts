@@ -35,6 +35,10 @@ export interface Worker {
   seenMs: number
   /** The number of its last take. */
   takeNumber: number
+  /** False if it has had a single job since it was last idle. */
+  hasCompany: boolean
+  /** When its detached jobs are lost, unless a heartbeat comes first. */
+  silentMs: number
 }
 
 export interface Member {
@@ -42,6 +46,8 @@ export interface Member {
   seenMs: number
   /** The assignment that this coordinator last sent it. */
   sent: string
+  /** When it last gave up jobs by closing a share session. */
+  closedMs?: number
 }
 
 interface Change {
@@ -304,10 +310,25 @@ export class ShareGroup implements WindowOwner {
     this.expireBy(steadyMs)
   }
 
+  /** Sets how long a member keeps its detached jobs. */
+  keepDetached(memberId: string, untilMs: number): void {
+    const worker = this.workers.get(memberId)
+    if (worker === undefined) return
+    worker.silentMs = untilMs
+    this.expireBy(untilMs)
+  }
+
   /** Notes that the worker is present. */
   workerNamed(id: string, steadyMs: number): Worker {
     if (!this.hasWorkers) for (const window of this.windows()) this.touched.add(window)
-    const worker = this.workers.get(id) ?? { id, runs: new Map(), seenMs: 0, takeNumber: 0 }
+    const worker = this.workers.get(id) ?? {
+      id,
+      runs: new Map(),
+      seenMs: 0,
+      takeNumber: 0,
+      hasCompany: true,
+      silentMs: never,
+    }
     worker.seenMs = steadyMs
     this.workers.delete(id)
     this.workers.set(id, worker)

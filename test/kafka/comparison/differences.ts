@@ -209,9 +209,17 @@ export const differences: readonly Difference[] = [
     behaviour:
       "Both survive a change of a partition's leader, so records that a member can no longer acknowledge wait for " +
       'their locks to expire. The limit of locks counts locked records, not the distance from the start offset. ' +
-      'A record is delivered alone after two of its members were lost, not after half of its deliveries. With a ' +
-      'dead-letter topic, a last delivery that was lost among others is repeated alone, beyond the limit.',
-    reason: 'Counts are exact, one slow job holds up no others, and only the culprit becomes a dead letter.',
+      "A record's last delivery is alone, as in Kafka, but also with a limit of 2, and earlier deliveries don't " +
+      'shrink. It is alone sooner if two of its members were lost. A last delivery that had company, as with a limit ' +
+      'of 1, is repeated alone unless the record was accepted or rejected.',
+    reason: 'Counts are exact, one slow job holds up no others, and only the culprit fails.',
+  },
+  {
+    subject: "A share consumer's connection",
+    behaviour:
+      'When it ends, the member keeps its records while it sends heartbeats, and can acknowledge them without a ' +
+      "session. So a killed member's records return after 7 s, not at once.",
+    reason: 'Clients close idle connections, and a lock may last for hours.',
   },
   {
     subject: 'Settings of share groups',

@@ -221,7 +221,7 @@ export class QueueJudge {
     if (how === 'lost' && this.world.plan.isOrdered) return
     for (const job of this.locked) {
       if (job.lock!.worker !== worker) continue
-      job.wasLostInCompany = how === 'lost' && job.lock!.hasCompany
+      job.wasLostInCompany = how !== 'giveBack' && job.lock!.hasCompany
       if (how === 'giveBack') job.leastAttempts--
       if (how === 'giveBack' && this.isLive(job)) job.mostAttempts--
       job.lock = undefined

@@ -51,14 +51,14 @@ describe('share sessions', () => {
       return assignment?.topicPartitions.length === 1
     })
     let epoch = 0
-    const fetch = async (maxWaitMs: number, acknowledgementBatches: Batch[] = [], maxRecords = 5000) => {
+    const fetch = async (maxWaitMs: number, acknowledgementBatches: Batch[] = [], maxRecords = 5000, via = client) => {
       const topics = [{ topicId, partitions: [{ partitionIndex: 0, partitionMaxBytes: 0, acknowledgementBatches }] }]
       const request = { ...member, shareSessionEpoch: epoch++, topics, maxWaitMs, maxRecords, maxBytes: 1 << 20 }
-      const { errorCode, throttleTimeMs, responses } = await client.ask('ShareFetch', { ...request, minBytes: 1 })
+      const { errorCode, throttleTimeMs, responses } = await via.ask('ShareFetch', { ...request, minBytes: 1 })
       return { errorCode, throttleTimeMs, partition: responses[0]?.partitions[0] }
     }
     await fetch(0)
-    return { client, fetch }
+    return { client, fetch, member, topicId }
   }
 
   async function lagOf(groupId: string): Promise<number> {
@@ -119,6 +119,21 @@ describe('share sessions', () => {
     expect(await codeOf(accepted(0, 1))).to.equal(errorTable.INVALID_RECORD_STATE.code)
     expect(await lagOf('twice')).to.equal(2)
     expect([await codeOf(accepted(0)), await codeOf(accepted(0, 2)), await lagOf('twice')]).to.deep.equal([0, 0, 0])
+  })
+
+  it('leave a member its locks when their connection ends, and take its acknowledgements on the next', async () => {
+    const settings = { 'share.heartbeat.interval.ms': '60000', 'share.session.timeout.ms': '3600000' }
+    const { client, fetch, member, topicId } = await memberOf('long', settings)
+    await admin.produce('long', batchOf(['a', 'b']))
+    await fetch(30_000)
+    client.close()
+    const isGone = async () => (await fetch(0, [], 0, admin)).errorCode === kafkaOnly.SHARE_SESSION_NOT_FOUND
+    await until('the session has ended', isGone)
+    expect(await stage.admin.queue('long').describe()).to.include({ running: 2 })
+    expect((await fetch(0, accepted(0), 10, admin)).partition).to.include({ acknowledgeErrorCode: 0 })
+    const topics = [{ topicId, partitions: [{ partitionIndex: 0, acknowledgementBatches: accepted(1) }] }]
+    const { responses } = await admin.ask('ShareAcknowledge', { ...member, shareSessionEpoch: 9, topics })
+    expect([responses[0]!.partitions[0]!.errorCode, await lagOf('long'), await isGone()]).to.deep.equal([0, 0, true])
   })
 
   it("share their jobs with StreamBus's own workers", async () => {

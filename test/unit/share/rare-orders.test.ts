@@ -105,6 +105,27 @@ describe('locks of a queue', () => {
     expect(queue.why(0)).to.include({ reason: 'running', attempts: 2 })
   })
 
+  it('ignore the receipt of a topic that was deleted and created again', () => {
+    const queue = new ShareFixture().open()
+    queue.feed([range(0)])
+    const [old] = queue.take('a')
+    queue.topics.delete('jobs')
+    queue.pass(1)
+    const topicId = queue.topics.set('jobs', 1)
+    queue.open({}, topicId).feed([range(0)])
+    expect(offsetsOf(queue.take('b', 1, { from: [{ topicId, partitions: null }] }))).to.deep.equal([0])
+    expect(queue.settle([{ ...old!, topicId }], 'accept')).to.deep.equal([0])
+  })
+
+  it("don't count for a renewal once they have run out, although no timer has ended them yet", () => {
+    const queue = new ShareFixture().open()
+    queue.feed([range(0, { count: 3 })])
+    queue.take('a', 1, { lockMs: 1000 })
+    queue.take('a', 2)
+    queue.steadyMs += 1000
+    expect(queue.ask('renew', { group: 'jobs', worker: 'a', lockMs: 0, timeoutMs: 0 })).to.equal(2)
+  })
+
   it('run out on time when a repeated take has shortened the term that a failover gave', () => {
     const queue = new ShareFixture().open()
     queue.feed([range(0)])

@@ -198,11 +198,11 @@ export class ShareFixture {
   }
 
   /** Returns the indexes of the stale ones. */
-  settle(jobs: readonly Held[], outcome: Outcome, fields: Partial<Settled> = {}): readonly number[] {
+  settle(jobs: readonly Held[], outcome: Outcome, fields: Partial<Settled> = {}, worker = 'any'): readonly number[] {
     const settlements = jobs.map(({ topicId, partition, offset, count, lock }) => {
       return { topicId, partition, ranges: [{ offset, count, lock, outcome, delayMs: -1, reason: '', ...fields }] }
     })
-    return this.ask('take', { ...this.takeOf('any'), settlements }).stale
+    return this.ask('take', { ...this.takeOf(worker), settlements }).stale
   }
 
   private takeOf(worker: string): Asked<'take'> {

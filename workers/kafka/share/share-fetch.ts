@@ -14,6 +14,8 @@ import { checkMemberId } from './share-members.js'
 import { closingEpoch, openingEpoch, type ShareMember, type ShareSession } from './share-sessions.js'
 
 type Named = Pick<kafka.ShareFetchRequest, 'groupId' | 'memberId'>
+type Acknowledging = Named & Pick<kafka.ShareAcknowledgeRequest, 'topics'>
+type Served = ShareSession | ShareMember | KafkaOutcome
 
 const takeRow = rowOf('TakeJobs')
 /** The longest pause before a client learns that there are too many sessions, because it asks again at once. */
@@ -54,26 +56,35 @@ function sessionOfFetch(call: ListenerCall, request: kafka.ShareFetchRequest): S
   return shareSessions.enforceLimits(session) ?? session
 }
 
-function refusedOr(find: () => ShareSession | KafkaOutcome): ShareSession | KafkaOutcome {
+/**
+ * Locks outlast their session, so a request that acknowledges is served without one, and takes nothing. The client
+ * learns from its next fetch that it must open a session.
+ */
+function servedAs(call: ListenerCall, request: Acknowledging, find: () => ShareSession | KafkaOutcome): Served {
   try {
-    return find()
+    const found = find()
+    const isGone = 'errorCode' in found && found.errorCode === kafkaOnly.SHARE_SESSION_NOT_FOUND
+    return isGone && hasAcknowledgements(request) ? memberOf(call, request) : found
   } catch (error) {
     return failureOf(error, 'group')
   }
 }
 
+const isSession = (member: ShareMember): member is ShareSession => 'nextEpoch' in member
+
 /** Does the request's work, and then closes the session if the request says so. */
-async function run(call: ListenerCall, session: ShareSession, epoch: number, work: () => Promise<void>): Promise<void> {
+async function run(call: ListenerCall, member: ShareMember, epoch: number, work: () => Promise<void>): Promise<void> {
   const { shareSessions } = call.broker
-  await (session.running = shareSessions.endingOf(session)?.then(work) ?? work())
-  if (epoch === closingEpoch) await shareSessions.close(session, call.caller, 'release')
+  if (!isSession(member)) return work()
+  await (member.running = shareSessions.endingOf(member)?.then(work) ?? work())
+  if (epoch === closingEpoch) await shareSessions.close(member, call.caller, 'release')
 }
 
 export const shareFetch = listenerApi(kafka.shareFetchMessage, {
   note: 'From the leader. Any `MinBytes` above 0 counts as 1.',
   async handle(request, call) {
     const { shareSessionEpoch: epoch } = request
-    const session = refusedOr(() => sessionOfFetch(call, request))
+    const session = servedAs(call, request, () => sessionOfFetch(call, request))
     if ('errorCode' in session) {
       const isFull = session.errorCode === kafkaOnly.SHARE_SESSION_LIMIT_REACHED
       if (isFull) await delay(Math.max(0, Math.min(request.maxWaitMs, fullPauseMs)))
@@ -81,11 +92,11 @@ export const shareFetch = listenerApi(kafka.shareFetchMessage, {
     }
     const exchange = new ShareExchange(call, session)
     if (hasAcknowledgements(request)) exchange.acknowledge(request)
-    if (epoch === openingEpoch) {
+    if (epoch === openingEpoch && isSession(session)) {
       for (const [topicId, partitions] of session.topics) for (const one of partitions) exchange.answerFor(topicId, one)
     }
     await run(call, session, epoch, () =>
-      epoch === closingEpoch ? exchange.settle() : exchange.fetch(session, request),
+      epoch !== closingEpoch && isSession(session) ? exchange.fetch(session, request) : exchange.settle(),
     )
     const { lockMs: acquisitionLockTimeoutMs, responses } = exchange
     return {
@@ -103,7 +114,7 @@ export const shareAcknowledge = listenerApi(kafka.shareAcknowledgeMessage, {
   note: 'Also for a partition whose leader has changed since the fetch.',
   async handle(request, call) {
     const { shareSessionEpoch: epoch } = request
-    const session = refusedOr(() => call.broker.shareSessions.resume(memberOf(call, request), epoch))
+    const session = servedAs(call, request, () => call.broker.shareSessions.resume(memberOf(call, request), epoch))
     if ('errorCode' in session) return { ...kafka.defaultShareAcknowledgeResponse(), ...session }
     const exchange = new ShareExchange(call, session)
     if (hasAcknowledgements(request)) exchange.acknowledge(request)

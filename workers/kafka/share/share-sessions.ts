@@ -1,6 +1,6 @@
 /**
  * The share sessions of this listener. Each has the partitions that a member fetches here, and the epoch of its next
- * request. A session ends with the connection that opened it, and the member then loses its records.
+ * request. A session ends with the connection that opened it. The member keeps its records while it sends heartbeats.
  * Runs on: Kafka worker. Touches: coordinators, when a session ends.
  */
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
@@ -128,7 +128,7 @@ export class ShareSessions {
     return this.endings.size === 0 ? undefined : this.endings.get(keyOf(member))
   }
 
-  /** Releases the member's records in the session's partitions. If that fails, their locks run out. */
+  /** Tells the coordinator how the session has ended. If that fails, the member's locks run out. */
   async close(session: ShareSession, caller: KafkaConnection, how: 'release' | 'lost'): Promise<void> {
     const key = keyOf(session)
     if (this.sessions.get(key) !== session) return
