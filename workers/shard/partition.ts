@@ -20,6 +20,7 @@ import { refusalCode } from '#core/storage/log/batch-refusal.js'
 import { isCopied } from '#core/storage/log/copied-batch.js'
 import type { KeyRules } from '#core/storage/log/key-rules.js'
 import type { ProducerState, ProducerVerdict } from '#core/storage/log/producer-state.js'
+import { guardMark } from '#core/storage/log/guarded-batch.js'
 import {
   assignBatch,
   BatchAttribute,
@@ -42,6 +43,7 @@ import { encodeMarker, type Marker, markerBytes } from '#core/storage/transactio
 import { admitBatch } from './batch-admission.js'
 import type { BoardUpdater } from './board-updater.js'
 import { ExtentIndex } from './extent-index.js'
+import { noteGuarded, passesGuard } from './append-guard.js'
 import { IncomingBatch } from './incoming-batch.js'
 import type { OpenCommit } from './open-commit.js'
 import { PartitionReads, type ShardReads } from './partition-reads.js'
@@ -236,6 +238,7 @@ export class Partition {
       }
       const misfit = batch.producerId < 0 ? 0 : refusalOfTransaction(this.replica, batch)
       if (misfit !== 0) return misfit
+      if (batch.sequenceMark === guardMark && !passesGuard(this, batch)) return errorTable.KEY_CHANGED.code
     } else batch.readHeader()
     const baseOffset = this.logEndOffset
     const leadership = this.set?.leadership
@@ -244,6 +247,7 @@ export class Partition {
     this.replica.append(batch)
     this.noteAppended(batch, origin)
     this.noteGap(batch, baseOffset)
+    if (origin === Origin.client && batch.sequenceMark === guardMark) noteGuarded(this)
     const answer = this.withTime(completion, batch.maxTimestamp)
     if (answer !== undefined) this.awaitAgreement(answer, requestId, baseOffset)
     return 0

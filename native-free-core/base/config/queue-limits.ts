@@ -27,6 +27,11 @@ export const queueLimits = {
   idleWorkers: 2000,
   /** Jobs in one take of our own protocols, and settlements in one request. */
   jobsPerRequest: 1000,
+  /** Dead letters that go back in one step. */
+  lettersPerRequest: 200,
+  /** A page of a redrive over HTTP or gRPC has at most this many letters of a partition, and takes about this long. */
+  lettersPerPage: 10_000,
+  redrivePageMs: 5000,
   minLockMs: 1000,
   maxLockMs: 12 * 3_600_000,
   maxBackoffMs: 86_400_000,

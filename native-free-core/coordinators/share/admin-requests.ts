@@ -8,7 +8,8 @@ import type { Uuid } from '#core/base/bytes/uuid.js'
 import type { TopicImage } from '#core/cluster/metadata/metadata-image.js'
 import type { Grant } from '../common/grant.js'
 import { shown } from '../common/names.js'
-import { type Answered, type Asked, isBefore } from './messages.js'
+import type { Answered, Asked } from './messages.js'
+import { isUnfinished, windowOf } from './redrives.js'
 import type { ShareGroup } from './share-group.js'
 import type { ShareParts } from './share-parts.js'
 
@@ -132,21 +133,14 @@ export class AdminRequests {
     return known
   }
 
+  /** For RedriveJobs, whose client marks the letters itself. */
   reopen(asked: Asked<'reopen'>): number {
     const group = this.parts.named(asked.group)
-    const window = group.windowAt(asked)
-    if (window === undefined) {
-      const what = `partition ${asked.partition} of topic ${this.topicWith(asked.topicId).name}`
-      throw new StreamBusError('INVALID_REQUEST', `queue ${shown(group.id)} takes no jobs from ${what}`)
-    }
+    const window = windowOf(this.parts, group, asked)
     const { cursors } = window
     for (const [index, job] of asked.jobs.entries()) {
+      if (isUnfinished(window, job)) continue
       const run = window.runAt(job.offset)
-      const isAwaited =
-        job.isDelayed &&
-        job.offset >= cursors.floorOffset &&
-        !isBefore({ dueMs: job.timeMs, offset: job.offset }, cursors.due)
-      if (job.offset >= cursors.offset || isAwaited || (run !== undefined && run.state !== 'dying')) continue
       if (window.openCount >= group.windowShare(this.parts.budget)) return index
       // Its letter is stored, but the feeder has yet to say so.
       if (run !== undefined && run.count > 1) continue

@@ -10,7 +10,8 @@ import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { JobRun } from './job-run.js'
 import type { JobWindow } from './job-window.js'
 import type { Locks } from './locks.js'
-import { type Asked, type LetterOrder, maxRangesPerStep, type ScanOrder } from './messages.js'
+import { type Answered, type Asked, type LetterOrder, maxRangesPerStep, type ScanOrder } from './messages.js'
+import { isReturning, markOf, Redrives } from './redrives.js'
 import { ScanResults } from './scan-results.js'
 import { fromLogStart, never, type ShareGroup } from './share-group.js'
 import type { ShareParts } from './share-parts.js'
@@ -32,6 +33,7 @@ export class FeedOrders {
   private readonly parts: ShareParts
   private readonly locks: Locks
   private readonly results: ScanResults
+  private readonly redrives: Redrives
   private readonly tickets = new Map<number, Ticket>()
   private unsent = { scans: [] as ScanOrder[], letters: [] as LetterOrder[], cancelled: [] as number[] }
   private feeder = 0
@@ -43,6 +45,7 @@ export class FeedOrders {
     this.parts = parts
     this.locks = locks
     this.results = new ScanResults(parts, locks)
+    this.redrives = new Redrives(parts)
   }
 
   /** Holds the request until there are orders. `groups` are all queues, for a feeder that takes over. */
@@ -219,6 +222,10 @@ export class FeedOrders {
 
   // ---- dead letters
 
+  sendBack(asked: Asked<'sendBack'>): Answered<'sendBack'> {
+    return this.redrives.sendBack(asked, this.feeder)
+  }
+
   private reviewLetters(group: ShareGroup): number {
     const { letters, config } = group
     const { topics, clock } = this.parts
@@ -230,18 +237,20 @@ export class FeedOrders {
     for (const window of group.windows()) {
       const name = window.dying.size === 0 ? undefined : topics.topicById(window.topicId)?.name
       if (name === undefined) continue
+      let dying = Array.from(window.dying)
       if (config.deadLetterTopic !== '' && !sources.allowsStrictly(name)) {
         const remedy = 'set it again as a user who may'
         letters.problem = `whoever chose the dead-letter topic may not read topic ${name}; ${remedy}`
-        continue
+        dying = dying.filter(isReturning)
       }
-      for (const run of Array.from(window.dying).slice(0, lettersPerOrder)) {
+      for (const run of dying.slice(0, lettersPerOrder)) {
         while (!isFull() && runs.at(-1)?.[0] !== run) runs.push([window.split(run, 1), window])
       }
     }
     if (runs.length === 0) return (letters.atMs = clock.steadyMs + letterRetryMs)
-    if (config.deadLetterTopic === '') {
-      for (const [run, window] of runs) this.locks.drop(group, window, run, run.reason)
+    const dropped = config.deadLetterTopic === '' ? runs.filter(([run]) => !isReturning(run)) : []
+    if (dropped.length > 0) {
+      for (const [run, window] of dropped) this.locks.drop(group, window, run, run.reason)
       letters.problem = ''
       group.hasNewWork = true
       return clock.steadyMs
@@ -253,8 +262,9 @@ export class FeedOrders {
       group: group.id,
       topic: config.deadLetterTopic,
       copiesRecord: config.copiesRecord,
-      letters: runs.map(([{ offset, attempts, reason }, { topicId, partition }]) => {
-        return { topicId, partition, offset, attempts, reason }
+      letters: runs.map(([run, { topicId, partition }]) => {
+        const { offset, attempts, reason } = run
+        return { topicId, partition, offset, attempts, reason, mark: markOf(run) }
       }),
     })
     return never
@@ -270,9 +280,11 @@ export class FeedOrders {
       atMs: problem === '' ? 0 : this.parts.clock.steadyMs + letterRetryMs,
     })
     for (const [index, [run, window]] of runs.entries()) {
-      if (stored.includes(index)) group.totals.dead++
+      const isStored = stored.includes(index)
+      if (isStored && run.attempts > 0) group.totals.dead++
       if (run.state !== 'dying') continue
-      if (stored.includes(index)) window.move(run, 'done')
+      if (isStored && isReturning(run)) this.redrives.release(group, window, run)
+      else if (isStored) window.move(run, 'done')
       // A letter that can't be stored goes to the back, so that it doesn't hold up the others.
       else if (window.dying.delete(run)) window.dying.add(run)
     }

@@ -105,7 +105,16 @@ const scanResult = struct({
 })
 export type ScanResult = ValueOf<typeof scanResult>
 
-const letter = struct({ ...place, offset: i64, attempts: i32, reason: text })
+/** A partition of a dead-letter topic, and the last offset there that a mark covers. */
+const markPlace = { topic: text, partition: i32, coveredOffset: i64 }
+/** With `mark`, the job is on its way back, and its letters get a mark instead. */
+const letter = struct({
+  ...place,
+  offset: i64,
+  attempts: i32,
+  reason: text,
+  mark: nullable(struct({ ...markPlace, timestampMs: i64 })),
+})
 export type Letter = ValueOf<typeof letter>
 const letterOrder = struct({ ticket: i64, group: text, topic: text, copiesRecord: bool, letters: list(letter) })
 export type LetterOrder = ValueOf<typeof letterOrder>
@@ -242,6 +251,21 @@ const messages = {
   forget: { api: 0x1_030e, request: struct({ group: text, topicIds: list(uuid) }), response: list(uuid) },
   /** Opens finished jobs again, without attempts. Returns how many it has dealt with before the window was full. */
   reopen: { api: 0x1_030f, request: struct({ group: text, ...place, jobs: list(foundRange) }), response: i32 },
+  /**
+   * Sends the jobs of dead letters back; see redrives.ts. Without `outcomes` nothing has changed: read the marks up to
+   * the end, and ask again with the new token, or after a pause if it is empty. The caller marks a job that is `open`.
+   */
+  sendBack: {
+    api: 0x1_0312,
+    request: struct({
+      group: text,
+      token: text,
+      letters: struct(markPlace),
+      topicId: uuid,
+      jobs: list(struct({ partition: i32, job: foundRange })),
+    }),
+    response: struct({ token: text, outcomes: nullable(list(choice(['sent', 'open', 'full']))) }),
+  },
   /** The names that have settings. */
   configured: { api: 0x1_0310, request: nothing, response: list(text) },
 } as const

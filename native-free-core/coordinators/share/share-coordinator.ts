@@ -123,6 +123,7 @@ export class ShareCoordinator implements ShareParts {
     explain: (asked) => this.descriptions.explain(asked),
     reset: (asked, { principal }) => this.admin.reset(asked, principal),
     forget: (asked) => this.admin.forget(asked),
+    sendBack: (asked) => this.orders.sendBack(asked),
     reopen: (asked) => this.admin.reopen(asked),
   }
 

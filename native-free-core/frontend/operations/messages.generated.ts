@@ -29,7 +29,7 @@ import { ping } from './ping.js'
 import { describePipeline, reportFlow } from './pipeline.js'
 import { previewTopicConfig } from './preview-topic-config.js'
 import { produce } from './produce.js'
-import { openQueue, takeJobs, settleJobs, renewJobs, describeQueue, listQueues, explainJob, configureQueue, resetQueue, redriveJobs } from './queues.js'
+import { openQueue, takeJobs, settleJobs, renewJobs, describeQueue, listQueues, explainJob, configureQueue, resetQueue, redriveJobs, sendBack } from './queues.js'
 import { describeRows, changeRows } from './rows.js'
 import { subscribeFiltered, subscribeDecoded } from './subscribe-filtered.js'
 import { subscribe } from './subscribe.js'
@@ -119,5 +119,6 @@ export const messages: readonly Message[] = [
   configureQueue,
   resetQueue,
   redriveJobs,
+  sendBack,
   acceptCodecs,
 ]

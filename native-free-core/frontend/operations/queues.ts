@@ -187,3 +187,10 @@ export const redriveJobs: Operation<codecs.RedriveJobsRequest, codecs.RedriveJob
     return { outcomes: await queues.admin.redrive(caller, group, topic, jobs) }
   },
 }
+
+export const sendBack: Operation<codecs.SendBackRequest, codecs.SendBackResponse> = {
+  name: 'SendBack',
+  read: codecs.readSendBackRequest,
+  write: codecs.writeSendBackResponse,
+  run: ({ queues }, caller, request) => queues.redrives.named(caller, request),
+}

@@ -17,8 +17,8 @@ import { checkTopicName } from '#core/cluster/metadata/topic-name.js'
 import type { MessageRow } from '#core/wire/protocol/message-table.js'
 import type { TopicImage } from '#core/cluster/metadata/metadata-image.js'
 import type { Asked, FoundRange, UnreadJobs } from '#core/coordinators/share/messages.js'
-import { isDelayed, keyHashOf } from '#core/storage/log/delayed-record.js'
-import type { ApiName } from '#core/wire/protocol/codecs.generated.js'
+import { isDelayed } from '#core/storage/log/delayed-record.js'
+import type { ApiName, FailedJob } from '#core/wire/protocol/codecs.generated.js'
 import type {
   JobExplanation,
   OpenedQueue,
@@ -33,6 +33,7 @@ import { AsyncGate } from '../shards/async-gate.js'
 import type { BatchCache } from './batch-cache.js'
 import { checkQueueName, type CoordinatorLink, unknownQueue } from './coordinator-link.js'
 import { withCountedJobs } from '../figures/counted-jobs.js'
+import { FailedJobs } from './failed-jobs.js'
 import type { QueueCaller } from './queues.js'
 import {
   letterTopicSetting as letterTopic,
@@ -50,16 +51,10 @@ export interface Opening {
   readonly settings: QueueEntries
 }
 
-/** A job as its dead letter names it. `timestampMs` is -1 if it is unknown. */
-export interface FailedJob {
-  readonly partition: number
-  readonly offset: number
-  readonly timestampMs: number
-}
-
 /** A letter is unfinished work, so it doesn't expire. It is larger than its record, and is never compressed. */
 const letterTopicConfigs = { 'retention.ms': '-1', 'max.message.bytes': String(16 << 20) }
 const [takeRow, fetchRow, produceRow] = [rowOf('TakeJobs'), rowOf('Fetch'), rowOf('Produce')]
+const noQueue: { entries: QueueEntries; exists: boolean } = { entries: {}, exists: false }
 const maxListed = 200
 
 export class QueueAdmin {
@@ -97,19 +92,21 @@ export class QueueAdmin {
       throw new StreamBusError(error.name, message, { remedy: error.remedy })
     }
     if (isWorker) for (const [row, resource] of needs) rights.enforce(caller, row, resource)
+    const mayWork = needs.every(([row, resource]) => rights.allows(caller, row, resource))
+    const { entries, exists } = mayWork ? await this.stored(caller, group) : noQueue
+    const defaults = ownQueueEntries(group)
+    const before = entries[letterTopic] ?? ''
+    const target = wanted[letterTopic] ?? (exists || before !== '' ? before : defaults[letterTopic]!)
+    const isChosen = mayWork && target !== before
+    const denial = isChosen ? this.denialOfLetters(caller, target) : undefined
+    // These refusals come first, so that they leave no topic behind.
+    if (denial !== undefined && isWorker) return orAskOperator(rights.logRefusal(caller, denial, target))
+    if (denial === undefined && isChosen) this.checkLetterTopic(caller, target)
     const topic = await this.ensureTopic(caller, name, partitions, {
       'delay.max.ms': String(queueLimits.maxDelayMs),
     }).catch(orAskOperator)
     const maxDelayMs = hasDelays(topic.configs) ? Number(topic.configs['delay.max.ms']) : 0
-    const topicOnly = { settings: {}, refused: Object.keys(wanted), maxDelayMs }
-    if (!needs.every(([row, resource]) => rights.allows(caller, row, resource))) return topicOnly
-    const { entries, exists } = await this.stored(caller, group)
-    const defaults = ownQueueEntries(group)
-    const before = entries[letterTopic] ?? ''
-    const target = wanted[letterTopic] ?? (exists || before !== '' ? before : defaults[letterTopic]!)
-    const denial = target === before ? undefined : this.denialOfLetters(caller, target)
-    if (denial !== undefined) return isWorker ? orAskOperator(rights.logRefusal(caller, denial, target)) : topicOnly
-    if (target !== before) this.checkLetterTopic(caller, target)
+    if (!mayWork || denial !== undefined) return { settings: {}, refused: Object.keys(wanted), maxDelayMs }
     await this.link.enable(group)
     const mayAlter = rights.allows(caller, rowOf('ConfigureQueue'), group)
     const asked = {
@@ -184,8 +181,9 @@ export class QueueAdmin {
     if (target !== '' && !this.exists(target)) await this.ensureTopic(caller, target, 1, letterTopicConfigs)
   }
 
-  private async stored(caller: QueueCaller, group: string): Promise<{ entries: QueueEntries; exists: boolean }> {
-    if (this.link.topic === undefined) return { entries: {}, exists: false }
+  /** The caller has checked the right. */
+  async stored(caller: QueueCaller, group: string): Promise<typeof noQueue> {
+    if (this.link.topic === undefined) return noQueue
     return this.link.ask(caller, 'settings', { group })
   }
 
@@ -319,7 +317,7 @@ export class QueueAdmin {
     caller: QueueCaller,
     group: string,
     name: string,
-    job: Omit<FailedJob, 'timestampMs'>,
+    job: Pick<FailedJob, 'partition' | 'offset'>,
   ): Promise<JobExplanation> {
     const { admission, questions } = this.services
     const { partition, offset } = job
@@ -373,7 +371,7 @@ export class QueueAdmin {
     return names.slice(0, 20)
   }
 
-  /** Resolves with an outcome for each job. Sending back a job that is still open changes nothing. */
+  /** For RedriveJobs. Resolves with an outcome for each job. Sending back a job that is still open changes nothing. */
   async redrive(
     caller: QueueCaller,
     group: string,
@@ -409,22 +407,10 @@ export class QueueAdmin {
     jobs: readonly [number, FailedJob][],
   ): Promise<Map<number, FoundRange>> {
     const found = new Map<number, FoundRange>()
-    const partitionId = topic.partitions[jobs[0]![1].partition]?.partitionId
-    if (partitionId === undefined) return found
-    const { logStartOffset, lastStableOffset } = await this.services.questions.of(caller).describe(partitionId)
-    for (const [index, { offset, timestampMs }] of jobs) {
-      const record =
-        offset >= logStartOffset && offset < lastStableOffset
-          ? await this.cache.recordAt(partitionId, offset, caller)
-          : undefined
-      // A recreated topic has other records at the same offsets.
-      if (record === undefined || (timestampMs >= 0 && record.timestamp !== timestampMs)) continue
-      const facts = {
-        timeMs: record.timestamp,
-        keyHash: keyHashOf(record),
-        isDelayed: hasDelays(topic.configs) && isDelayed(record),
-      }
-      found.set(index, { offset, count: 1, isBatch: false, ...facts })
+    const failed = new FailedJobs(this.services, caller, topic)
+    for (const [index, job] of jobs) {
+      const range = await failed.rangeOf({ ...job, timestampMs: job.timestampMs < 0 ? undefined : job.timestampMs })
+      if (range !== undefined) found.set(index, range)
     }
     return found
   }

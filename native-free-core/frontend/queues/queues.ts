@@ -23,6 +23,7 @@ import { AsyncGate } from '../shards/async-gate.js'
 import { BatchCache } from './batch-cache.js'
 import { CoordinatorLink } from './coordinator-link.js'
 import { QueueAdmin } from './queue-admin.js'
+import { Redrives } from './redrives.js'
 import { TakenRecords } from './taken-records.js'
 import { type Waiter, WaitingTakes } from './waiting-takes.js'
 
@@ -62,6 +63,7 @@ export class Queues {
   readonly link: CoordinatorLink
   readonly cache: BatchCache
   readonly admin: QueueAdmin
+  readonly redrives: Redrives
   private readonly services: BaseServices
   private readonly waiting: WaitingTakes
   private readonly reads: AsyncGate
@@ -72,6 +74,7 @@ export class Queues {
     this.link = new CoordinatorLink(services)
     this.cache = new BatchCache(services)
     this.admin = new QueueAdmin(services, this.link, this.cache)
+    this.redrives = new Redrives(services)
     this.waiting = new WaitingTakes(this.link, loop)
     this.reads = new AsyncGate({ name: 'reads', window: concurrentReads, nowMs: loop.nowMs })
   }

@@ -4877,7 +4877,7 @@ export function readResetQueueResponse(_reader: ByteReader): ResetQueueResponse 
   return {}
 }
 
-/** Gives finished jobs all their attempts again, at their original offsets. It needs the right to read the topic. */
+/** Gives finished jobs all their attempts again, at their original offsets. It needs the right to read the topic. It knows nothing of their dead letters, so use SendBack for those. */
 export interface RedriveJobsRequest {
   /** The queue's name, which is that of its share group. */
   readonly group: string
@@ -4916,6 +4916,60 @@ export function writeRedriveJobsResponse(writer: ByteWriter, value: RedriveJobsR
 export function readRedriveJobsResponse(reader: ByteReader): RedriveJobsResponse {
   return {
     outcomes: readArray(reader, () => reader.string()),
+  }
+}
+
+/** Sends dead letters back to their queue or group, each at most once. A queue's letter needs the right to read its group and its original topic, and a consumer group's the right to write to the dead-letter topic. */
+export interface SendBackRequest {
+  /** The dead-letter topic. */
+  readonly topic: string
+  /** The partition's number in its topic. */
+  readonly partition: number
+  /** The letters. At most 200. */
+  readonly offsets: readonly number[]
+  /** Before this offset, you have found no mark for these letters. 0 is always right. */
+  readonly readOffset: number
+  /** Adds a job again if its topic has deleted it. It needs the right to write there. */
+  readonly toTopic: boolean
+}
+
+export function writeSendBackRequest(writer: ByteWriter, value: SendBackRequest): void {
+  writer.string(value.topic)
+  writer.i32(value.partition)
+  writer.count(value.offsets.length)
+  for (const item of value.offsets) writer.i64(item)
+  writer.i64(value.readOffset)
+  writer.bool(value.toTopic)
+}
+
+export function readSendBackRequest(reader: ByteReader): SendBackRequest {
+  return {
+    topic: reader.string(),
+    partition: reader.i32(),
+    offsets: readArray(reader, () => reader.i64()),
+    readOffset: reader.i64(),
+    toTopic: reader.bool(),
+  }
+}
+
+/** The answer to SendBack. */
+export interface SendBackResponse {
+  /** For each letter: sent; gone if no letter waits there; missing if the original is needed but deleted; full if the queue has no space now; or refused if a topic refuses its copy. */
+  readonly outcomes: readonly string[]
+  /** Why the first refused copy was refused. */
+  readonly problem: string
+}
+
+export function writeSendBackResponse(writer: ByteWriter, value: SendBackResponse): void {
+  writer.count(value.outcomes.length)
+  for (const item of value.outcomes) writer.string(item)
+  writer.string(value.problem)
+}
+
+export function readSendBackResponse(reader: ByteReader): SendBackResponse {
+  return {
+    outcomes: readArray(reader, () => reader.string()),
+    problem: reader.string(),
   }
 }
 
@@ -5037,6 +5091,7 @@ export const Api = {
   ConfigureQueue: 197,
   ResetQueue: 198,
   RedriveJobs: 199,
+  SendBack: 200,
   AcceptCodecs: 49,
 } as const
 
@@ -5133,5 +5188,6 @@ export const codecs = {
   ConfigureQueue: { request: { write: writeConfigureQueueRequest, read: readConfigureQueueRequest }, response: { write: writeConfigureQueueResponse, read: readConfigureQueueResponse } },
   ResetQueue: { request: { write: writeResetQueueRequest, read: readResetQueueRequest }, response: { write: writeResetQueueResponse, read: readResetQueueResponse } },
   RedriveJobs: { request: { write: writeRedriveJobsRequest, read: readRedriveJobsRequest }, response: { write: writeRedriveJobsResponse, read: readRedriveJobsResponse } },
+  SendBack: { request: { write: writeSendBackRequest, read: readSendBackRequest }, response: { write: writeSendBackResponse, read: readSendBackResponse } },
   AcceptCodecs: { request: { write: writeAcceptCodecsRequest, read: readAcceptCodecsRequest }, response: { write: writeAcceptCodecsResponse, read: readAcceptCodecsResponse } },
 } as const

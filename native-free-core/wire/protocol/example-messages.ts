@@ -490,5 +490,9 @@ export const exampleMessages: Examples = {
     request: { ...queue, jobs: [{ partition: 0, offset: 7, timestampMs: -1 }] },
     response: { outcomes: ['sent'] },
   },
+  SendBack: {
+    request: { topic: 'emails.dead', partition: 0, offsets: [3, 4], readOffset: 9, toTopic: false },
+    response: { outcomes: ['sent', 'gone'], problem: '' },
+  },
   AcceptCodecs: { request: { codecs: ['gzip'] }, response: {} },
 }

@@ -1414,11 +1414,29 @@ export const messageRows: Readonly<Record<string, MessageRow>> = {
   RedriveJobs: {
     api: 199, kind: 'request', since: 5, operation: 'read', resource: 'group',
     about: 'Gives finished jobs all their attempts again, at their original offsets. It needs the right to read '
-      + 'the topic.',
+      + 'the topic. It knows nothing of their dead letters, so use SendBack for those.',
     fields: [queue, queueTopic, field('jobs', 'FailedJob[]', 'At most 1000.')],
     response: [field('outcomes', 'string[]', 'For each job: sent; missing if the topic no longer has it; or '
       + 'full if the queue has no space for it now.')],
     errors: [...new Set([...storage, ...ofJobs])],
+  },
+  SendBack: {
+    api: 200, kind: 'request', since: 8, operation: 'read', resource: 'topic',
+    about: 'Sends dead letters back to their queue or group, each at most once. A queue\'s letter needs the right to '
+      + 'read its group and its original topic, and a consumer group\'s the right to write to the dead-letter topic.',
+    fields: [
+      field('topic', 'string', 'The dead-letter topic.'),
+      partitionNumber,
+      field('offsets', 'i64[]', 'The letters. At most 200.'),
+      field('readOffset', 'i64', 'Before this offset, you have found no mark for these letters. 0 is always right.'),
+      field('toTopic', 'bool', 'Adds a job again if its topic has deleted it. It needs the right to write there.'),
+    ],
+    response: [
+      field('outcomes', 'string[]', 'For each letter: sent; gone if no letter waits there; missing if the original is '
+        + 'needed but deleted; full if the queue has no space now; or refused if a topic refuses its copy.'),
+      field('problem', 'string', 'Why the first refused copy was refused.'),
+    ],
+    errors: [...new Set([...storage, ...ofJobs, 'GROUP_AUTHORIZATION_FAILED'])],
   },
   AcceptCodecs: {
     api: 49, kind: 'request', since: 2, operation: 'none', resource: 'none',

@@ -3,7 +3,10 @@
  * the table.
  * Runs on: every thread, and browsers. Touches: nothing.
  */
-export const protocolVersion = 7
+export const protocolVersion = 8
+
+/** From this version on, a broker knows SendBack. */
+export const sendBackProtocolVersion = 8
 
 /** From this version on, a broker knows CountRecords and PreviewTopicConfig, and says whether its counts are exact. */
 export const countProtocolVersion = 7

@@ -212,8 +212,8 @@ export class BinarySession extends Session {
   private answerError(apiNumber: number, correlationId: number, error: unknown, startedMs: number): void {
     if (this.isClosed) return
     const body = this.out.begin(apiNumber, MessageFlag.response | MessageFlag.error, correlationId)
-    const { OpenQueue, RedriveJobs, DeleteGroup } = codecs.Api
-    const mayBeQueue = (apiNumber >= OpenQueue && apiNumber <= RedriveJobs) || apiNumber === DeleteGroup
+    const { OpenQueue, SendBack, DeleteGroup } = codecs.Api
+    const mayBeQueue = (apiNumber >= OpenQueue && apiNumber <= SendBack) || apiNumber === DeleteGroup
     const failure = StreamBusError.from(error)
     this.writeError(body, failure, mayBeQueue || failure.reason === 'DELETIONS_MISSED')
     this.out.end()

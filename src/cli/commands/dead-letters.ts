@@ -16,7 +16,7 @@ import {
   sendBack,
   pendingDeadLetters,
 } from '#src/client/processing/dead-letter-reader.js'
-import { kafkaLetterPrefix } from '#core/wire/protocol/dead-letter-headers.js'
+import { isLetterHeader } from '#core/wire/protocol/dead-letter-headers.js'
 import { quoted } from '../command-line.js'
 import { canAsk, confirm } from '../confirm.js'
 import type { Invocation } from '../environment.js'
@@ -170,6 +170,7 @@ function documentOf(letter: DeadLetter) {
     value,
     encoding,
     headers,
+    ...(letter.omitted !== '' && { omitted: letter.omitted }),
   }
 }
 
@@ -182,20 +183,21 @@ function exactly(bytes: Uint8Array | null): readonly [text: string | null, encod
 }
 
 function printDeadLetter(letter: DeadLetter): void {
-  const { topic, partition, offset, group, attempts, reason, record } = letter
-  const own = record.headers.filter(
-    ({ key }) => !key.startsWith(deadLetterPrefix) && !key.startsWith(kafkaLetterPrefix),
-  )
+  const { topic, partition, offset, group, attempts, reason, omitted, record } = letter
+  const own = record.headers.filter(({ key }) => !isLetterHeader(key))
   const shown = (bytes: Uint8Array | null) => (bytes === null ? 'null' : Buffer.from(bytes).toString())
+  const content = [
+    ['key', record.keyText() ?? 'null'] as const,
+    ...own.map(({ key, value }) => [`header ${key}`, shown(value)] as const),
+    ['value', record.text() ?? 'null'] as const,
+  ]
   printFacts([
     ['letter', placeOfDeadLetter(letter)],
     ['from', `${topic} partition ${partition} offset ${offset}`],
     ['group', group === '' ? 'none' : group],
     ['failed', `${new Date(record.timestampMs).toISOString()}, after ${countOf(attempts, 'attempt')}`],
     ['reason', reason],
-    ['key', record.keyText() ?? 'null'],
-    ...own.map(({ key, value }) => [`header ${key}`, shown(value)] as const),
-    ['value', record.text() ?? 'null'],
+    ...(omitted === '' ? content : [['content', `left out: ${omitted}`] as const]),
   ])
 }
 
@@ -255,7 +257,7 @@ export class DeadLetterCounts {
   readonly groups = new Map<string, number>()
   /** Letters that can't be sent back, because their consumers had no group. */
   withoutGroup = 0
-  /** Letters of queues that stay, because the topic has deleted their jobs. */
+  /** Letters that stay, because the topic has deleted the originals that they need. */
   missing = 0
 
   add({ group }: DeadLetter): void {

@@ -5,7 +5,7 @@
  * A step's time moves only after the steps before it have fired all that is due, so their results are never late.
  */
 import { partitionForKey } from '#core/storage/log/murmur2.js'
-import { deadLetterOf, type FailedRecord } from '../processing/dead-letters.js'
+import { deadLetterOf, type FailedRecord, fitted } from '../processing/dead-letters.js'
 import type { ProducerRecord } from '../producer-options.js'
 import { hiddenReason, maxAheadMs, ProgramError, timeError } from './checks.js'
 import { copyOf } from './copy-value.js'
@@ -250,9 +250,11 @@ export class Task {
     const { record, error } = failure
     const stored = cell === undefined ? record : { ...record, ...this.storedForm(record.topic, cell) }
     // A flow doesn't read letters that are sent back, and without a group they can't be.
-    this.output.push(
-      deadLetterOf({ topic, group: undefined }, stored, this.graph.hidesReasons ? hiddenReason : error, 1),
-    )
+    const letter = deadLetterOf({ topic, group: undefined }, stored, this.graph.hidesReasons ? hiddenReason : error, 1)
+    // State and rekeyed records are the flow's own, and their letter may be all that is left of them.
+    const isInput =
+      cell === undefined && this.inputs.some((one) => one.record === record && one.source.kind !== 'rekeyed')
+    this.output.push(isInput ? fitted(letter) : letter)
     this.deadLetters.push(failure)
     return true
   }

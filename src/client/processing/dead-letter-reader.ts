@@ -3,17 +3,24 @@
  * sends them back.
  * Runs on: main thread of clients, browsers. Touches: consumers of its own.
  *
- * Sending a letter back copies it within its partition, with a header that names the group. So a letter is pending
- * until a copy of it appears later in the partition. A record that fails again becomes a new letter.
- * A queue's job is opened again at its original offset, and the copy only marks the letter.
+ * A letter is pending until a mark covers it; see dead-letter-headers.ts. A record that fails again becomes a new letter.
  */
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { queueLimits } from '#core/base/config/queue-limits.js'
+import { Api, readSendBackResponse, writeSendBackRequest } from '#core/wire/protocol/codecs.generated.js'
+import {
+  againHeader,
+  coveredBelow,
+  deadLetterPrefix,
+  letterFactsOf,
+  queueIsFull,
+} from '#core/wire/protocol/dead-letter-headers.js'
+import { sendBackProtocolVersion } from '#core/wire/protocol/protocol-version.js'
+import { call } from '../call.js'
 import type { ConsumedRecord } from '../consumed-record.js'
 import type { Consumer } from '../consumer.js'
 import type { ConsumerOptions } from '../consumer-options.js'
-import type { Producer } from '../producer.js'
 import type { Connection } from '../connection.js'
-import { coversHeader, isOfQueue, reopenJobs } from './job-redrive.js'
-import { againHeader, deadLetterPrefix, redriven } from './dead-letters.js'
 
 export interface DeadLetter {
   /** The record as it is stored in the dead-letter topic. */
@@ -26,56 +33,58 @@ export interface DeadLetter {
   readonly group: string
   readonly attempts: number
   readonly reason: string
+  /** Why the letter lacks its record's key, value and headers. Empty if it has them. */
+  readonly omitted: string
+  /** The same for all letters and marks of one record and group. */
+  readonly id: string
 }
 
-/** Returns undefined if the record is not a dead letter, or is a copy that was sent back. */
+/** Returns undefined if the record is not a dead letter, or is the mark of one that was sent back. */
 export function deadLetterOf(record: ConsumedRecord): DeadLetter | undefined {
-  const texts = new Map<string, string>()
-  const decoder = new TextDecoder()
-  for (const { key, value } of record.headers) {
-    if (key.startsWith(deadLetterPrefix) && value !== null) texts.set(key, decoder.decode(value))
-  }
-  const textOf = (name: string) => texts.get(deadLetterPrefix + name) ?? ''
-  if (textOf('topic') === '' || texts.has(againHeader)) return undefined
-  return {
-    record,
-    ...placeOf(textOf),
-    group: textOf('group'),
-    attempts: Number(textOf('attempts')),
-    reason: textOf('reason'),
-  }
+  const facts = letterFactsOf(record.headers)
+  if (facts === undefined || facts.isMark) return undefined
+  const { topic, partition, offset, group, attempts, reason, omitted, id } = facts
+  return { record, topic, partition, offset, group, attempts, reason, omitted, id }
 }
 
-function placeOf(textOf: (name: string) => string): Pick<DeadLetter, 'topic' | 'partition' | 'offset'> {
-  return { topic: textOf('topic'), partition: Number(textOf('partition')), offset: Number(textOf('offset')) }
-}
+/** The marks of a dead-letter topic, as far as they have been read. */
+class Marks {
+  private readonly client: ReadingClient
+  private readonly topic: string
+  /** By partition and id: the offset below which letters are covered. */
+  private readonly covered = new Map<string, number>()
+  /** The same for where a mark is that announces a new job, and that no final mark has followed. */
+  private readonly announced = new Map<string, number>()
+  private positions: Record<number, number> | undefined
 
-/** Which letters were sent back, and where the last copy of each is. */
-class SentBack {
-  /**
-   * Maps original offsets to copy offsets, per group and original partition. It holds only numbers, because there may
-   * be a million.
-   */
-  private readonly copies = new Map<string, Map<number, number>>()
-
-  add(copy: ConsumedRecord): void {
-    const textOf = (name: string) => new TextDecoder().decode(copy.header(deadLetterPrefix + name))
-    const { topic, partition, offset } = placeOf(textOf)
-    const key = keyOf(copy.partition, textOf('group'), topic, partition)
-    const offsets = this.copies.get(key) ?? new Map<number, number>()
-    const covered = copy.header(coversHeader)
-    offsets.set(offset, covered === undefined ? copy.offset : Number(new TextDecoder().decode(covered)) + 1)
-    this.copies.set(key, offsets)
+  constructor(client: ReadingClient, topic: string) {
+    this.client = client
+    this.topic = topic
   }
 
-  has({ record, group, topic, partition, offset }: DeadLetter): boolean {
-    const copyOffset = this.copies.get(keyOf(record.partition, group, topic, partition))?.get(offset)
-    return copyOffset !== undefined && copyOffset > record.offset
+  async readOn(signal: AbortSignal | undefined): Promise<void> {
+    const { client, topic, positions: offsets, covered, announced } = this
+    const from = offsets === undefined ? 'earliest' : { offsets }
+    const marks = client.consumer({ topic, from, untilEnd: true, signal, filter: `"${againHeader}" in headers` })
+    for await (const { headers, partition, offset } of marks.records()) {
+      const facts = letterFactsOf(headers)
+      if (facts === undefined) continue
+      const key = `${partition} ${facts.id}`
+      covered.set(key, Math.max(covered.get(key) ?? 0, coveredBelow(facts, offset)))
+      if (facts.addsFrom === undefined) announced.delete(key)
+      else if (!announced.has(key)) announced.set(key, offset)
+    }
+    this.positions = Object.fromEntries(Object.entries(marks.positions()).filter(([, offset]) => offset >= 0))
   }
-}
 
-function keyOf(storedPartition: number, group: string, topic: string, partition: number): string {
-  return `${storedPartition} ${partition} ${topic} ${group}`
+  cover({ record, id }: DeadLetter): boolean {
+    return record.offset < (this.covered.get(`${record.partition} ${id}`) ?? 0)
+  }
+
+  /** Before the result, there is no mark that concerns the letter. */
+  readOffsetOf({ record: { partition }, id }: DeadLetter): number {
+    return this.announced.get(`${partition} ${id}`) ?? this.positions?.[partition] ?? 0
+  }
 }
 
 export interface DeadLetterQuery {
@@ -119,19 +128,26 @@ export async function hasDeadLetters(client: ReadingClient, topic: string, signa
 }
 
 /** Yields the pending letters, in order within each partition. Copy a record if you keep it. */
-export async function* pendingDeadLetters(
+export function pendingDeadLetters(
   client: ReadingClient,
   topic: string,
-  { filter, group, signal }: DeadLetterQuery = {},
+  query: DeadLetterQuery = {},
 ): AsyncGenerator<DeadLetter, void, undefined> {
-  const sentBack = new SentBack()
-  const copies = client.consumer({ topic, untilEnd: true, signal, filter: `"${againHeader}" in headers` })
-  for await (const copy of copies.records()) sentBack.add(copy)
+  return lettersWithout(new Marks(client, topic), client, topic, query)
+}
+
+async function* lettersWithout(
+  marks: Marks,
+  client: ReadingClient,
+  topic: string,
+  { filter, group, signal }: DeadLetterQuery,
+): AsyncGenerator<DeadLetter, void, undefined> {
+  await marks.readOn(signal)
   const letters = client.consumer({ topic, untilEnd: true, signal, filter })
   for await (const record of letters.records()) {
     const letter = deadLetterOf(record)
     if (letter === undefined || (group !== undefined && letter.group !== group)) continue
-    if (!sentBack.has(letter)) yield letter
+    if (!marks.cover(letter)) yield letter
   }
 }
 
@@ -152,11 +168,19 @@ export interface DeadLetterCause {
 }
 
 const maxCauses = 1000
+/** These match numbers that say what went wrong, such as an HTTP status or an exit code. */
+const codes = [
+  /"?\b(?:status|errno|sqlstate|(?:status|error|exit)[_ ]?code)["']?[\s:=(]+-?\d{1,5}\b/,
+  /\b(?:code|error|signal|exited with) \d{1,3}\b/,
+  /\b(?:https?(?:\/[\d.]+)?:?|answered|responded|returned|got|with) [3-5]\d\d\b/,
+  /\b[45]\d\d \(?(?:bad|unauth|payment|forbid|not|method|request|conflict|gone|unproc|too|internal|service|gateway)/,
+]
 /**
  * Matches the parts that vary between errors with the same cause: numbers, hexadecimal ids, quoted data and single
  * characters.
  */
-const details = /"[^"]*"|'.'|\b[\da-f]{8,}(?:-[\da-f]+)*\b|\d+/gi
+const details = /"[^"]*"|'.'|\b[\da-f]{8,}(?:-[\da-f]+)*\b|\d+/
+const codesOrDetails = new RegExp(`(${codes.map(({ source }) => source).join('|')})|${details.source}`, 'gi')
 
 export class DeadLetterCauses {
   count = 0
@@ -165,13 +189,15 @@ export class DeadLetterCauses {
   add(letter: DeadLetter): void {
     const { group, topic, reason, record } = letter
     this.count++
-    const wanted = `${group}\n${topic}\n${reason.replace(details, '#')}`
+    const wanted = `${group}\n${topic}\n${reason.replace(codesOrDetails, (_, code?: string) => code ?? '#')}`
     // Limit the number of causes, because unrelated reasons would fill the screen and the memory.
-    const key = this.causes.has(wanted) || this.causes.size < maxCauses ? wanted : `${group}\n${topic}`
+    const isKept = this.causes.has(wanted) || this.causes.size < maxCauses
+    const key = isKept ? wanted : `${group}\n${topic}`
     const before = this.causes.get(key)
     const count = (before?.count ?? 0) + 1
     const isNewest = before === undefined || record.timestampMs >= before.newestMs
-    const newest = { group, topic, reason, place: placeOfDeadLetter(letter), newestMs: record.timestampMs }
+    const text = isKept ? reason : `other causes than the first ${maxCauses}, such as: ${reason}`
+    const newest = { group, topic, reason: text, place: placeOfDeadLetter(letter), newestMs: record.timestampMs }
     this.causes.set(key, { ...(isNewest ? newest : before), count })
   }
 
@@ -181,64 +207,86 @@ export class DeadLetterCauses {
   }
 }
 
-/** Limits the copies in flight, because their bytes stay in memory. */
-const maxUnacknowledged = 1000
-const jobsPerRequest = 200
+/** The letters of a request stay in memory until it is answered. */
+const bytesPerRequest = 16 << 20
+/** The broker reads the marks that the client hasn't, so the client reads on after this many requests. */
+const requestsPerReading = 5
+const sendBackCall = call(Api.SendBack, writeSendBackRequest, readSendBackResponse)
 
 export interface SendBackOptions extends DeadLetterQuery {
   /** Called and awaited before each letter is sent. */
   readonly pace?: (() => Promise<void>) | undefined
-  /** Called when the letter's copy is stored, or at once if it can't be sent back because its consumer had no group. */
+  /** Called when this call has sent the letter back, or at once if it can't be because its consumer had no group. */
   onDone(letter: DeadLetter): void
-  /** Called for a queue's letter that stays, because the topic has deleted its job. */
+  /** Called for a letter that stays, because it needs its original record and the topic has deleted that. */
   onMissing?(letter: DeadLetter): void
-  /** Adds such a job to its topic again. */
+  /** Adds a queue's deleted job to its topic again. */
   readonly toTopic?: boolean | undefined
   /** Checked between letters. Return true to stop. */
   isEnough(): boolean
 }
 
 /**
- * Sends the pending letters back to the groups that failed on them. The copies mark them as sent, so the next call
- * after an interruption continues with the rest.
+ * Sends the pending letters back to the groups that failed on them. The broker lets each go back once, so calls may
+ * overlap, and the next call after an interruption continues with the rest.
  */
 export async function sendBack(
-  client: ReadingClient & { producer(): Producer; readonly connection: Connection },
+  client: ReadingClient & { readonly connection: Connection },
   topic: string,
   options: SendBackOptions,
 ): Promise<void> {
-  const { pace, onDone, isEnough, filter, group: wanted, signal } = options
-  const jobs: DeadLetter[] = []
-  const reopen = () => reopenJobs(client.connection, producer, jobs.splice(0), options)
-  const producer = client.producer()
-  let waiting: Promise<unknown>[] = []
-  try {
-    for await (const letter of pendingDeadLetters(client, topic, { filter, group: wanted, signal })) {
-      if (isEnough()) break
-      const { record, group } = letter
-      if (group === '') {
-        onDone(letter)
-        continue
-      }
-      await pace?.()
-      if (isOfQueue(letter)) {
-        const isOther = jobs.length > 0 && (jobs[0]!.group !== group || jobs[0]!.topic !== letter.topic)
-        if (isOther) await reopen()
-        if (jobs.push({ ...letter, record: record.copy() }) === jobsPerRequest || pace !== undefined) await reopen()
-        continue
-      }
-      // Write the copy to the letter's own partition, so that it comes after the letter.
-      const copy = { ...redriven(record, group), partition: record.partition }
-      const sent = producer.send(copy).then(() => onDone(letter))
-      // The promise is awaited below.
-      sent.catch(() => {})
-      waiting.push(sent)
-      if (waiting.length < maxUnacknowledged) continue
-      await Promise.all(waiting)
-      waiting = []
+  const { pace, onDone, onMissing, isEnough, signal, toTopic = false } = options
+  const marks = new Marks(client, topic)
+  const page: DeadLetter[] = []
+  let [sizeBytes, requestCount, refusedCount, problem] = [0, 0, 0, '']
+  const send = async (): Promise<void> => {
+    if (page.length === 0) return
+    if (++requestCount % requestsPerReading === 0) await marks.readOn(signal)
+    const letters = page.splice(0).filter((letter) => !marks.cover(letter))
+    sizeBytes = 0
+    if (letters.length === 0) return
+    requireSendBack(client.connection)
+    const { partition } = letters[0]!.record
+    const offsets = letters.map(({ record }) => record.offset)
+    const readOffset = Math.min(...letters.map((letter) => marks.readOffsetOf(letter)))
+    const request = sendBackCall({ topic, partition, offsets, readOffset, toTopic })
+    const answer = await client.connection.request(request, { signal })
+    for (const [index, outcome] of answer.outcomes.entries()) {
+      if (outcome === 'sent') onDone(letters[index]!)
+      if (outcome === 'missing') onMissing?.(letters[index]!)
+      if (outcome === 'refused') refusedCount++
     }
-    await Promise.all([...waiting, reopen()])
-  } finally {
-    await producer.close()
+    problem ||= answer.problem
+    if (answer.outcomes.includes('full')) throw queueIsFull(letters[answer.outcomes.indexOf('full')]!.group)
   }
+  for await (const letter of lettersWithout(marks, client, topic, options)) {
+    if (isEnough()) break
+    if (letter.group === '') {
+      onDone(letter)
+      continue
+    }
+    await pace?.()
+    const record = letter.record.copy()
+    if (page[0]?.record.partition !== record.partition) await send()
+    page.push({ ...letter, record })
+    sizeBytes += record.value?.length ?? 0
+    if (page.length === queueLimits.lettersPerRequest || sizeBytes >= bytesPerRequest || pace !== undefined)
+      await send()
+  }
+  await send()
+  if (refusedCount === 0) return
+  const stay =
+    refusedCount === 1
+      ? 'a letter stays, because its copy was'
+      : `${refusedCount} letters stay, because their copies were`
+  throw new StreamBusError('INVALID_RECORD', `${stay} refused: ${problem}`, {
+    remedy: 'All others went back. Change what refuses the copy, or handle the original record by hand.',
+  })
+}
+
+function requireSendBack({ hello }: Connection): void {
+  if (hello!.protocolVersion >= sendBackProtocolVersion) return
+  throw new StreamBusError('UNSUPPORTED_VERSION', 'this broker is too old to send each dead letter back only once', {
+    remedy: 'Upgrade it to release 0.28 or later.',
+  })
 }

@@ -6,9 +6,19 @@
  * A letter is sent back by copying it within the same topic, with a header that names the group. Only that group's
  * consumers read the copy. The original topic is not written to, so its other readers see nothing.
  */
+import { encodeUtf8 } from '#core/base/bytes/utf8.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { Api, writeKeepDeadLettersRequest } from '#core/wire/protocol/codecs.generated.js'
-import { deadLetterPrefix } from '#core/wire/protocol/dead-letter-headers.js'
+import { delayHeader } from '#core/storage/log/delayed-record.js'
+import { RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'
+import {
+  againHeader,
+  deadLetterPrefix,
+  headersOf,
+  isRefusalOfContent,
+  omittedHeader,
+  originHeaders,
+} from '#core/wire/protocol/dead-letter-headers.js'
 import { keptLettersProtocolVersion } from '#core/wire/protocol/protocol-version.js'
 import type { NewTopic } from '../admin-types.js'
 import { call } from '../call.js'
@@ -16,18 +26,18 @@ import type { Connection } from '../connection.js'
 import type { ConsumedRecord } from '../consumed-record.js'
 import type { Producer } from '../producer.js'
 import type { ProducerRecord } from '../producer-options.js'
-import type { HeaderPair } from '../text-bytes.js'
+import { bytesOrNull, headerPairs } from '../text-bytes.js'
+import { reasonOf } from './failure-reason.js'
 
-export { deadLetterPrefix }
-/** Names the group that should try the record again. */
-export const againHeader = `${deadLetterPrefix}again`
-/** Stacks and long messages are in the program's log. */
-export const maxReasonLength = 1000
+export { againHeader, deadLetterPrefix }
+export { maxReasonLength, reasonOf } from './failure-reason.js'
 /**
  * The highest limit that a topic may have. The original topic's limit is not enough, because a letter has more headers
  * and the record may have been compressed there.
  */
 export const maxLetterBytes = 16 * 1024 * 1024
+/** No topic takes a record with more. */
+const maxHeaders = 10_000
 
 /** The part of the client that dead letters need. */
 export interface DeadLetterClient {
@@ -60,14 +70,39 @@ export class DeadLetters {
     await keepRecords(this.client.connection, this.topic)
   }
 
-  /** Resolves when the letters are stored. */
+  /** Resolves when the letters are stored. One that the topic refuses for its content is stored without that. */
   async add(records: Iterable<ConsumedRecord>, error: unknown, attempts: number): Promise<void> {
-    this.producer ??= this.client.producer()
-    await this.producer.sendBatch(Array.from(records, (record) => deadLetterOf(this, record, error, attempts)))
+    const producer = (this.producer ??= this.client.producer())
+    const stores: Promise<unknown>[] = []
+    for (const record of records) {
+      const letter = deadLetterOf(this, record, error, attempts)
+      const stored = store(producer, letter)
+      // The promise is awaited below.
+      stored.catch(() => {})
+      stores.push(stored)
+      await producer.ready()
+    }
+    await Promise.all(stores)
   }
 
   async close(): Promise<void> {
     await this.producer?.close()
+  }
+}
+
+async function store(producer: Producer, letter: Letter): Promise<void> {
+  const isRefused = (error: unknown): error is StreamBusError => StreamBusError.is(error) && isRefusalOfContent(error)
+  try {
+    await producer.send(letter)
+  } catch (error) {
+    if (!isRefused(error)) throw error
+    const bare = withoutContent(letter, error.message)
+    await producer.send(bare).catch((again: unknown) => {
+      if (!isRefused(again)) throw again
+      // A compacted topic needs a key that no other letter has, and would delete a record without a value.
+      const origin = factsOf(letter).slice(0, 5)
+      return producer.send({ ...bare, key: origin.map(([, fact]) => fact).join(' '), value: '' })
+    })
   }
 }
 
@@ -84,26 +119,43 @@ export async function keepRecords(connection: Connection, name: string): Promise
 export type FailedRecord = Pick<ConsumedRecord, 'topic' | 'partition' | 'offset' | 'timestampMs' | 'headers'> &
   Pick<ProducerRecord, 'key' | 'value'>
 
+/** The record's own headers are objects. Those that say where it came from and why it failed are pairs. */
+type Letter = ProducerRecord & { readonly headers: readonly (ConsumedRecord['headers'][number] | Fact)[] }
+type Fact = readonly [name: string, value: string]
+
 export function deadLetterOf(
   to: Pick<DeadLetters, 'topic' | 'group'>,
   record: FailedRecord,
   error: unknown,
   attempts: number,
-): ProducerRecord {
+): Letter {
   const { topic, partition, offset, timestampMs, key, value, headers } = record
-  // Drop the old dead-letter headers of a record that was sent back and failed again.
-  const own = headers.filter((header) => !header.key.startsWith(deadLetterPrefix))
-  const facts = {
-    topic,
-    partition,
-    offset,
-    'timestamp-ms': timestampMs,
-    group: to.group ?? '',
-    attempts,
-    reason: reasonOf(error).slice(0, maxReasonLength),
-  }
-  const added = Object.entries(facts).map(([name, fact]): HeaderPair => [deadLetterPrefix + name, String(fact)])
-  return { topic: to.topic, key, value, headers: [...own, ...added] }
+  // A record that was sent back has old dead-letter headers, and a letter is never delayed.
+  const own = headers.filter((header) => !header.key.startsWith(deadLetterPrefix) && header.key !== delayHeader)
+  const origin = originHeaders({ topic, partition, offset, timestampMs, group: to.group ?? '' })
+  const facts = [...origin, ...headersOf(deadLetterPrefix, { attempts, reason: reasonOf(error) })]
+  return { topic: to.topic, key, value, headers: [...own, ...facts] }
+}
+
+const factsOf = ({ headers }: Letter): Fact[] => headers.filter((header): header is Fact => Array.isArray(header))
+
+function withoutContent(letter: Letter, why: string): Letter {
+  const headers = [...factsOf(letter), [omittedHeader, why.slice(0, 300)] as const]
+  return { topic: letter.topic, key: null, value: null, headers }
+}
+
+/**
+ * Leaves out the content of a letter that no topic would take. It is for transactions, where a refusal is too late. The
+ * record must still be in the topic that the letter names.
+ */
+export function fitted(letter: Letter, compression = 'none'): Letter {
+  const { key, value, headers } = letter
+  if (headers.length > maxHeaders) return withoutContent(letter, 'the letter would have more than 10,000 headers')
+  if (compression !== 'none') return letter
+  const builder = new RecordBatchBuilder(0)
+  const pairs = headerPairs(headers).map(([name, text]) => ({ key: encodeUtf8(name), value: bytesOrNull(text, name) }))
+  const sizeBytes = builder.sizeWith(bytesOrNull(key ?? null, 'key'), bytesOrNull(value, 'value'), pairs)
+  return sizeBytes <= maxLetterBytes ? letter : withoutContent(letter, `the letter would have ${sizeBytes} bytes`)
 }
 
 /** Returns the record to send to the dead-letter topic so that the group that failed gets it again. */
@@ -139,10 +191,4 @@ export function sentBack(letter: ConsumedRecord, group: string): SentBackRecord 
   }
   const fields = Object.entries(place).map(([name, value]) => [name, { value, enumerable: true }])
   return Object.create(letter, Object.fromEntries(fields) as PropertyDescriptorMap) as SentBackRecord
-}
-
-/** What a program threw, in one line. */
-export function reasonOf(error: unknown): string {
-  if (StreamBusError.is(error)) return `${error.name}: ${error.message}`
-  return String(error)
 }

@@ -34,6 +34,7 @@ function asAborted(error: Error & { mayBeStored?: boolean }): never {
 
 export class OpenTransaction {
   readonly identity: Identity
+  readonly compression: ProducerOptions['compression']
   /** Whether the broker may know about this transaction. */
   isUsed = false
   failure: StreamBusError | undefined
@@ -54,6 +55,7 @@ export class OpenTransaction {
 
   constructor(identity: Identity, options: ProducerOptions, makeProducer: MakeProducer) {
     this.identity = identity
+    this.compression = options.compression
     const onDelivery: ProducerOptions['onDelivery'] = (report) => {
       this.failure ??= report.error
       options.onDelivery?.(report)

@@ -11,7 +11,7 @@ import type { ConsumedRecord } from '../consumed-record.js'
 import { warn } from '../processing/consumer-driver.js'
 import type { RunConsumer } from '../processing/consumer-run.js'
 import { DeadLetterWarnings } from '../processing/dead-letter-warnings.js'
-import { deadLetterOf, DeadLetters, sentBack } from '../processing/dead-letters.js'
+import { deadLetterOf, DeadLetters, fitted, sentBack } from '../processing/dead-letters.js'
 import { checkDeadLetterTopic } from '../processing/run-options.js'
 import type { ProducerRecord } from '../producer-options.js'
 import { type BytesLike, bytesOrNull, headerPairs } from '../text-bytes.js'
@@ -51,7 +51,7 @@ export class TransformLetters {
     const record = stored.topic === this.letters.topic ? sentBack(stored, this.letters.group ?? '') : stored
     if (record === undefined) return undefined
     const writeLetter = (error: unknown): void => {
-      open.handle.write(deadLetterOf(this.letters, record, error, 1))
+      open.handle.write(fitted(deadLetterOf(this.letters, record, error, 1), open.compression))
       this.written.push({ place: placeOf(stored), record, error })
     }
     if (this.failed.size > 0 && this.failed.has(placeOf(stored))) return writeLetter(this.failed.get(placeOf(stored)))

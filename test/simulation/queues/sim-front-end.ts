@@ -58,6 +58,7 @@ export class SimFrontEnd {
       accounts: { named: () => brokerAccount },
       keys: { of: () => ({ due: (partitionId: number, query: DueQuery) => this.due(partitionId, query) }) },
       schemaChecks: { write: (_sender: unknown, _partitionId: number, batch: Uint8Array) => this.storeLetter(batch) },
+      refusalOf: lost,
       errorOf: (code: number) => StreamBusError.fromCode(code, 'simulated'),
     } as unknown as FrontEndServices
     this.queues = new Queues(services)
@@ -79,10 +80,18 @@ export class SimFrontEnd {
       start: (fetch: Fetch, sink: Sink) => this.fetch(fetch, sink),
       cancel: (cancel: () => void) => cancel(),
     }
+    // A letter without content passes no schema check.
+    const forwarder = {
+      produce: ({ produced }: { produced(outcome: object): void }, { bytes }: { bytes: Uint8Array }) => {
+        const report = (code: number) => () => produced({ code, baseOffset: 0 })
+        this.storeLetter(bytes).then(report(0), report(errorTable.REQUEST_TIMED_OUT.code))
+        return 0
+      },
+    }
     return {
       loop: { nowMs: () => timeline.nowMs, timeMs: () => world.wallMs, after: timeline.after.bind(timeline) },
       cluster: { image: () => image, newTopicId: () => random.hex(32) },
-      router: { fetches, flushShards: nothing, blocks: { release: nothing }, turns: { turn: nothing } },
+      router: { fetches, forwarder, flushShards: nothing, blocks: { release: nothing }, turns: { turn: nothing } },
       codecs: { prepare: nothing },
       metrics: { fetched: nothing },
       isStopping: () => false,

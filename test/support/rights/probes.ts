@@ -72,6 +72,7 @@ const messages: readonly Row[] = [
   ['describe topic', 'OpenQueue', { isWorker: false, settings: noLetters }],
   [`read group + ${named('read')}`, 'OpenQueue', { settings: noLetters }],
   [`read group + ${named('read')}`, 'TakeJobs SettleJobs ResetQueue RedriveJobs', { group: gone, waitMs: 0 }],
+  [named('read'), 'SendBack'],
   ['read group', 'RenewJobs', { group: gone }],
   ['describe group', 'DescribeQueue', { group: gone }],
   ['list group', 'ListQueues'],
@@ -123,6 +124,7 @@ const routes: readonly Row[] = [
   ['describe group', 'describeQueue'],
   ['alterConfigs group', 'changeQueue', { body: { settings: {} } }],
   ['read group + read topic', 'takeJobs settleJobs renewJobs resetQueue', { body: { none: 1 } }],
+  ['read group', 'redriveQueue', { body: { none: 1 } }],
   ['describe group + read topic', 'explainJob'],
   ['delete group + describe group', 'deleteQueue'],
   [
@@ -174,6 +176,7 @@ const calls: readonly Row[] = [
   ['describe group', 'DescribeQueue', { queue: name }],
   [`read group + ${named('read')}`, 'TakeJobs SettleJobs', { queue: name, worker: 'w' }],
   ['read group', 'RenewJobs', { queue: name, worker: 'w' }],
+  ['read group', 'RedriveQueue', { queue: name, after: 'none' }],
   [`describe group + ${named('read')}`, 'ExplainJob', { queue: name, id: '0:0' }],
   ['write transaction', 'InitTransactions EndTransaction', { transactionalId: gone }],
 ]

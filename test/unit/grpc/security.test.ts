@@ -45,6 +45,7 @@ const requests = {
   RenewJobs: { queue: 'secret', worker: 'w' },
   ExplainJob: { ...queue, id: '0:0' },
   DescribeQueue: { queue: 'secret' },
+  RedriveQueue: { queue: 'secret' },
 }
 
 describe('the security of gRPC', () => {

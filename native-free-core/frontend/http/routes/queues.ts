@@ -14,6 +14,7 @@ import { arrayOf, flag, integer, json, nextPage, objectOf, text } from '../../va
 import type { Call } from '../call.js'
 import { addJobs } from '../queues/add-jobs.js'
 import { open, placeOfJob, type QueueName } from '../queues/queue-calls.js'
+import { redriveQueue } from '../queues/redrive-queue.js'
 import { renew, settle, take } from '../queues/take-jobs.js'
 import { readStart } from '../records/partition-ranges.js'
 import { readDefaults } from '../records/read-records.js'
@@ -152,6 +153,19 @@ const renewing = objectOf(
   },
   [],
 )
+const redriving = objectOf(
+  {
+    filter: text('Only the letters that match this filter.', { maxLength: fixedLimits.filterCharacters }),
+    toTopic: flag("If the topic has deleted a letter's job, add the letter's copy as a new job."),
+    after: text("The last answer's `next`.", { maxLength: 100 }),
+  },
+  [],
+)
+const redriven = objectOf({
+  sent: integer('The letters that this request sent back.'),
+  missing: integer('The letters that stay, because the topic has deleted their jobs.'),
+  next: nextPage,
+})
 
 export const queueRoutes: readonly Route[] = [
   {
@@ -339,6 +353,25 @@ export const queueRoutes: readonly Route[] = [
       const { to } = await readJson<{ to: string }>(call, reset)
       await run(call, resetQueue, { ...name, timestampMs: timestampOf(call, name, to) })
       call.answer(204)
+    },
+  },
+  {
+    name: 'redriveQueue',
+    section,
+    method: 'POST',
+    path: `${path}/redrive`,
+    summary: 'Send dead letters back',
+    description:
+      'Each letter goes back once, whoever asks and however often. Repeat the request with `after` until `next` is ' +
+      "null. You must be allowed to read the jobs' topic and the dead-letter topic, and with `toTopic` to add jobs.",
+    right: rightsOf('RedriveJobs'),
+    body: json('All fields are optional.', redriving),
+    answers: { 200: json('The letters of this page are sent back.', redriven) },
+    errors: [...jobErrors, 'TOPIC_AUTHORIZATION_FAILED', 'INVALID_FILTER', 'GROUP_MAX_SIZE_REACHED'],
+    async handle(call) {
+      const given = await readJson<{ filter?: string; toTopic?: boolean; after?: string }>(call, redriving)
+      const page = await redriveQueue(call, { filter: '', toTopic: false, after: '', ...given, ...nameOf(call) })
+      call.json(200, { ...page, next: page.next || null })
     },
   },
   {

@@ -3,16 +3,25 @@
  * Runs on: main. Touches: the shards through the call, with the caller's rights.
  */
 import { create, toBinary } from '@bufbuild/protobuf'
-import { encodeUtf8, textOfUtf8 } from '#core/base/bytes/utf8.js'
+import { textOfUtf8 } from '#core/base/bytes/utf8.js'
 import { recordTimeMs } from '#core/base/chaos/true-time.js'
 import type { TopicImage } from '#core/cluster/metadata/metadata-image.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { keepLetters } from '#core/frontend/admission/letter-topics.js'
 import { rowOf } from '#core/frontend/auth/authorize.js'
+import {
+  bareRecord,
+  copyOf,
+  type Draft,
+  partitionIdAt,
+  placeIn,
+  withHeaders,
+} from '#core/frontend/queues/letter-records.js'
 import { fetchOnce } from '#core/frontend/reads/fetch-once.js'
 import { RecordBatchView, type RecordReader } from '#core/storage/log/record-batch.js'
-import { partitionForKey } from '#core/storage/log/murmur2.js'
+import { delayHeader } from '#core/storage/log/delayed-record.js'
 import { RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'
+import { isRefusalOfContent, omittedHeader } from '#core/wire/protocol/dead-letter-headers.js'
 import { againHeader, deadLetterPrefix, maxLetterBytes } from '#src/client/processing/dead-letters.js'
 import { OriginSchema } from '../generated/streambus.generated.js'
 import type { GrpcCall } from '../grpc-call.js'
@@ -75,17 +84,19 @@ export class DeadLetters {
       ...origin.map(([name, fact]) => [name, earlier?.get(deadLetterPrefix + name) ?? fact]),
       ...Object.entries({ group, attempts, reason }),
     ]
-    const headers = [
-      ...record.headers.filter(({ key }) => !key.startsWith(deadLetterPrefix)),
-      ...facts.map(([name, fact]) => ({ key: deadLetterPrefix + name, value: encodeUtf8(String(fact)) })),
-    ].map(({ key, value }) => ({ key: encodeUtf8(key), value }))
-    const { partitions } = call.services.topicNamed(call, this.topic)
-    const { key, value } = record
-    const { partitionId } =
-      partitions[key === null ? partition % partitions.length : partitionForKey(key, partitions.length)]!
-    const builder = new RecordBatchBuilder(0)
-    builder.append(key, value, recordTimeMs(call.services.context.loop), headers)
-    await call.produce(partitionId, builder.finish())
+    const texts = facts.map(([name, fact]) => [deadLetterPrefix + name, String(fact)] as const)
+    const place = placeIn(call.services.topicNamed(call, this.topic), record.key, partition)
+    const write = ({ key, value, headers }: Draft): Promise<number> => {
+      const builder = new RecordBatchBuilder(0)
+      builder.append(key, value, recordTimeMs(call.services.context.loop), headers)
+      return call.produce(partitionIdAt(place), builder.finish())
+    }
+    const copy = copyOf(record, (name) => name.startsWith(deadLetterPrefix) || name === delayHeader)
+    await write(withHeaders(copy, texts)).catch((thrown: unknown) => {
+      const error = StreamBusError.from(thrown)
+      if (!isRefusalOfContent(error)) throw error
+      return write(bareRecord(place, [...texts, [omittedHeader, error.message.slice(0, 300)]]))
+    })
     return true
   }
 

@@ -15,6 +15,7 @@ import {
   refusalOf,
   settlementsOf,
 } from '#core/frontend/http/queues/queue-calls.js'
+import { redriveQueue } from '#core/frontend/http/queues/redrive-queue.js'
 import { run } from '#core/frontend/http/run-operation.js'
 import { renewJobs, settleJobs, takeJobs } from '#core/frontend/operations/queues.js'
 import { invalid } from '#core/frontend/validation/problem.js'
@@ -102,6 +103,11 @@ export const queueMethods: readonly GrpcMethod[] = [
     call.require('ListQueues')
     const { queues, next } = await call.services.queues.admin.list(call, { prefix: '', after, limit })
     return { queues: queues.map(summaryOf), next }
+  }),
+
+  unary(QueueService.method.redriveQueue, (call, { queue: group, filter, toTopic, after }) => {
+    call.require('RedriveJobs', group)
+    return redriveQueue(call, { group, filter, toTopic, after })
   }),
 ]
 
