@@ -19,6 +19,7 @@ import { Producer } from './producer.js'
 import type { ProducerOptions } from './producer-options.js'
 import { Queue } from './queue.js'
 import type { QueueOptions } from './queue-types.js'
+import { finishCalls, forCaller, hasCalls, type Run } from './runs.js'
 import { defaultServer } from './server-address.js'
 import { type Stream, StreamClient } from './stream.js'
 import type { StreamOptions } from './stream-types.js'
@@ -70,11 +71,16 @@ export interface ConnectOptions {
 
 /** The options of `client.close`. */
 export interface CloseOptions {
-  /** How long to wait for unacknowledged records, in milliseconds. Default 5000. */
+  /**
+   * How long to wait for the jobs and handlers under way, in milliseconds. Then their signals fire, and their work goes
+   * back. Default: until they end. It also limits the wait for unacknowledged records, which is 5000 by default.
+   */
   readonly timeoutMs?: number | undefined
 }
 
 const defaultCloseTimeoutMs = 5000
+/** A worker needs a moment to give its jobs back, however short the caller's limit is. */
+const leastFarewellMs = 1000
 
 const connectOptionNames: OptionNames<ConnectOptions> = {
   server: 1,
@@ -101,8 +107,10 @@ export class Client {
   readonly topics: Topics
   /** @internal */
   readonly producers = new Set<Producer>()
-  /** @internal What its queues have to finish before it closes, and to drop when it has closed. */
-  readonly closers = new Set<() => Promise<void>>()
+  /** @internal */
+  readonly runs = new Set<Run>()
+  /** @internal What its queues and flows have to finish before it closes, and to drop when it has closed. */
+  readonly closers = new Set<() => Promise<unknown>>()
   /** @internal */
   readonly onClosed = new Set<() => void>()
   /** @internal The code of queues, whose first calls wait for it. */
@@ -207,13 +215,14 @@ export class Client {
   }
 
   /**
-   * Closes all consumers and producers, then the connection. Rejects if a record fails or is not acknowledged in time,
-   * unless that was already reported.
+   * Finishes the jobs and handlers under way, and closes all consumers and producers, then the connection. Rejects if a
+   * record fails or is not acknowledged in time, unless that was already reported.
    */
   close(options: CloseOptions = {}): Promise<void> {
+    const { platform } = this.connection
     const closing = this.closeAll(options)
-    this.connection.platform.beforeEnd?.(closing)
-    return closing
+    platform.beforeEnd?.(closing)
+    return forCaller(platform, closing, this.runs)
   }
 
   private async closeAll(options: CloseOptions): Promise<void> {
@@ -221,7 +230,9 @@ export class Client {
     const { timeoutMs = defaultCloseTimeoutMs } = options
     try {
       if (this.loading) await this.loading.catch(() => {})
-      await this.closeConsumers(timeoutMs)
+      // The handlers may use all of the client, also its other consumers.
+      if (hasCalls(this.runs)) await finishCalls(this.runs, options.timeoutMs)
+      await this.closeConsumers(this.runs.size > 0 ? Math.max(timeoutMs, leastFarewellMs) : timeoutMs)
       if (this.producers.size > 0) await this.closeProducers(timeoutMs)
       // oxlint-disable-next-line no-unused-labels -- The bundles for browsers leave this statement out.
       nodeOnly: await this.connection.platform.closeWhenRead?.(this.connection, options.timeoutMs)
@@ -232,7 +243,7 @@ export class Client {
     }
   }
 
-  /** Group members and workers finish their current work, store its outcome and leave. */
+  /** Group members and workers store the outcome of their work, and leave. */
   private async closeConsumers(timeoutMs: number): Promise<void> {
     const enough = new AbortController()
     const members = Array.from(this.consumers, (consumer) => consumer.closeWhole())

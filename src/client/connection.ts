@@ -241,6 +241,7 @@ export class Connection {
 
   private startTimer(): void {
     this.timer ??= setInterval(() => this.tick(), tickIntervalMs)
+    nodeOnly: this.platform.ticksBy?.(this, this.timer)
   }
 
   /** The address of the broker that is connected, was last connected, or is being tried. */

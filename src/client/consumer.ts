@@ -21,9 +21,8 @@ import { inspect, type InspectArguments, inspectAs } from './inspect.js'
 import { loadProcessing } from './load-processing.js'
 import type { Platform } from './platform/platform.js'
 import { type ConsumerDriver, warn } from './processing/consumer-driver.js'
-import type { DeadLetterClient } from './processing/dead-letters.js'
 import type { RunOptions } from './processing/run-options.js'
-import type { ConsumerRun } from './processing/consumer-run.js'
+import type { ConsumerRun, RunClient } from './processing/consumer-run.js'
 import { checkStartPoint, type StartPoint } from './start-point.js'
 import type { Topics } from './topics.js'
 import { orAborted } from './waiter.js'
@@ -60,7 +59,7 @@ export class Consumer implements AsyncIterable<ConsumedBatch> {
   /** The topic that the consumer reads, or the first if there are several. */
   readonly topic: string
   private readonly feed: ConsumerFeed
-  private readonly client: DeadLetterClient
+  private readonly client: RunClient
   private readonly options: ConsumerOptions
   private readonly platform: Platform
   /** Set if the consumer has a group, a name or a topic pattern. */
@@ -77,7 +76,7 @@ export class Consumer implements AsyncIterable<ConsumedBatch> {
 
   /** @internal Made by `client.consumer`. Throws USAGE. */
   constructor(
-    client: DeadLetterClient,
+    client: RunClient,
     connection: Connection,
     topics: Topics,
     options: ConsumerOptions,

@@ -5,6 +5,10 @@
 import { loadPart } from './load-part.js'
 import type * as Queues from './queues/queues.js'
 
+let loaded: Promise<typeof Queues> | undefined
+
+/** An import costs more than adding a job, and programs make a queue object for each. */
 export function loadQueues(): Promise<typeof Queues> {
-  return loadPart(import('./queues/queues.js'))
+  if (loaded === undefined) (loaded = loadPart(import('./queues/queues.js'))).catch(() => (loaded = undefined))
+  return loaded
 }

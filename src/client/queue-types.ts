@@ -19,7 +19,7 @@ export interface QueueOptions<Value, Key> extends TopicCodecs<Value, Key> {
 export interface AddOptions<Key> extends CallOptions {
   /** With `orderBy: 'key'`, jobs with the same key run one at a time, in their order. */
   readonly key?: Key | null | undefined
-  /** How long the job waits: milliseconds, or text such as `30s`, `2h` or `3d`. At most 366 days. */
+  /** How long the job waits: milliseconds, or text such as `30s`, `2h` or `3d`. At most 366 days; below 0 means now. */
   readonly delay?: number | string | undefined
   /** When the job is due, instead of `delay`: a Date, or milliseconds since 1970. A time in the past means now. */
   readonly at?: Date | number | undefined
@@ -47,7 +47,7 @@ export interface Job<Value, Key> extends TypedRecord<Value, Key> {
 export interface JobAttempt {
   /** 1 for the first attempt. The broker counts, so attempts of other workers and crashes are included. */
   readonly attempt: number
-  /** Fires when `timeoutMs` is over. Pass it to `fetch` and the like. */
+  /** Fires when the attempt ends early: by `timeoutMs`, by a lost lock, or by the `timeoutMs` of `close`. */
   readonly signal: AbortSignal
 }
 

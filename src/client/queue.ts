@@ -3,7 +3,7 @@
  * Runs on: main thread of clients, browsers. Touches: the client.
  */
 import type { JobExplanation, QueueDescription } from '#core/wire/protocol/queue-documents.js'
-import type { Client } from './client.js'
+import type { Client, CloseOptions } from './client.js'
 import type { CallOptions } from './connection.js'
 import { loadQueues } from './load-queues.js'
 import type {
@@ -16,7 +16,12 @@ import type {
   WorkOptions,
 } from './queue-types.js'
 import type * as Queues from './queues/queues.js'
+import { headersToBytes } from './text-bytes.js'
 import type { TypedTopic } from './typed-topic.js'
+
+const names = new TextDecoder()
+const copyOf = <Given>(given: Given): Given | Uint8Array =>
+  given instanceof Uint8Array ? new Uint8Array(given) : given
 
 /** A queue of jobs, from `client.queue()`. Its topic, share group and dead-letter topic are created at first use. */
 export class Queue<Value = unknown, Key = string> {
@@ -42,7 +47,12 @@ export class Queue<Value = unknown, Key = string> {
    */
   async add(value: Value, options: AddOptions<Key> = {}): Promise<AddedJob> {
     const record = this.#topic.encode({ value, key: options?.key, headers: options?.headers })
-    return (await this.#open).add(record, options, arguments.length)
+    // The caller may reuse its buffers and objects before the job is sent.
+    const headers =
+      record.headers && headersToBytes(record.headers).map((one) => [names.decode(one.key), copyOf(one.value)] as const)
+    const job = { ...record, key: copyOf(record.key), value: copyOf(record.value), headers }
+    const given = options?.constructor === Object ? { ...options } : options
+    return (await this.#open).add(job, given, arguments.length)
   }
 
   /**
@@ -90,8 +100,11 @@ export class Queue<Value = unknown, Key = string> {
     return (await this.#open).redrive(options)
   }
 
-  /** Ends its workers after their present jobs, and waits until all added jobs are stored. */
-  async close(): Promise<void> {
-    return (await this.#open).close()
+  /**
+   * Ends its workers after their present jobs, and waits until all added jobs are stored. After `timeoutMs`, the jobs'
+   * signals fire, and they go back without losing an attempt.
+   */
+  async close(options?: CloseOptions): Promise<void> {
+    return (await this.#open).close(options)
   }
 }

@@ -216,7 +216,7 @@ describe('work queues', () => {
     const cases: [() => Promise<unknown>, string][] = [
       [() => queue.describe(), `there is no queue "${queue.name}"`],
       [() => queue.add(1, { delay: '5' }), 'delay is "5"; expected'],
-      [() => queue.add(1, { delay: -1 }), 'delay is -1'],
+      [() => queue.add(1, { delay: Number.NaN }), 'delay is NaN'],
       [() => queue.add(1, { at: 1_900_000_000 }), 'not seconds'],
       [() => queue.add(1, { at: new Date(Number.NaN) }), 'at is Invalid Date'],
       [() => queue.add(1, { at: new Date(), delay: 1 }), 'both delay and at'],

@@ -49,12 +49,15 @@ export class Flow extends FlowBuilder {
   async run(options: FlowRunOptions = {}): Promise<void> {
     checkOptions('run()', options, runNames)
     if (this.ended !== undefined) throw usage('run was called before', 'Make a flow for each run.')
-    const { platform } = this.client.connection
-    const forget = (options.endOnSignal ?? true) ? platform.onStopSignal?.(() => this.close()) : undefined
+    const { connection, closers } = this.client
+    const close = (): Promise<void> => this.close()
+    const forget = (options.endOnSignal ?? true) ? connection.platform.onStopSignal?.(close) : undefined
+    closers.add(close)
     const reporter = new Reporter(this.graph, this.client.server, options)
     const run = (): Promise<void> => this.runToEnd(options, reporter)
     const running = withStatusReports(this.client, this.graph, reporter, run).finally(() => {
       forget?.()
+      closers.delete(close)
       reporter.end()
     })
     this.reporter = reporter

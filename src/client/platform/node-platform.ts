@@ -8,11 +8,13 @@ import { hostname } from 'node:os'
 import { setOptionHints } from '../check-options.js'
 import { withProcessSpans, withSendSpan } from '../spans.js'
 import { foreignOptions } from './foreign-options.js'
+import { asCaller, forCaller } from './node-callers.js'
 import { installNativeCrc32c } from './node-crc32c.js'
 import { nodeCauseOf } from './node-errors.js'
 import { nodePacker, nodePackerRemedy } from './node-packers.js'
 import { NodeProduceSockets } from './node-produce-sockets.js'
-import { beforeEnd, onStopSignal } from './node-signals.js'
+import { watchPromises } from './node-promise-watch.js'
+import { beforeEnd } from './node-signals.js'
 import { checkTls, loadWebSocket, NodeSocket } from './node-socket.js'
 import type { Platform } from './platform.js'
 
@@ -41,7 +43,9 @@ export const nodePlatform: Platform = {
       : Buffer.from(bytes.buffer, bytes.byteOffset + start, end - start).toString(),
   packer: nodePacker,
   packerRemedy: nodePackerRemedy,
-  onStopSignal,
+  asCaller,
+  forCaller,
+  watchPromises,
   beforeEnd,
   withSendSpan,
   withProcessSpans,

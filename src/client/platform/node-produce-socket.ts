@@ -48,7 +48,11 @@ export class ProduceSocket implements BatchSocket {
     this.limits = limits
     this.spareWriters = spareWriters
     this.onEnd = onEnd
-    socket.setNoDelay().on('data', (chunk: Buffer) => this.receive(chunk))
+    // The client's own connection keeps the process alive.
+    socket
+      .setNoDelay()
+      .unref()
+      .on('data', (chunk: Buffer) => this.receive(chunk))
     for (const event of ['end', 'error', 'close']) socket.on(event, () => this.close())
   }
 

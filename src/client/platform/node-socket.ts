@@ -35,6 +35,7 @@ export class NodeSocket implements Socket {
   private raw: NetSocket | undefined
   private hasSentAcksZero = false
   private isClosing = false
+  private isUnreferenced = false
 
   constructor(request: SocketRequest, listener: SocketListener) {
     this.listener = listener
@@ -48,6 +49,7 @@ export class NodeSocket implements Socket {
     this.socket = socket
     socket.on('upgrade', (response) => {
       this.raw = response.socket
+      if (this.isUnreferenced) this.unref()
     })
     socket.on('open', () => this.listener?.opened())
     socket.on('message', (data) => this.listener?.received(data as Buffer))
@@ -90,6 +92,12 @@ export class NodeSocket implements Socket {
     this.isClosing = false
     this.close()
     return isInTime
+  }
+
+  /** Lets the process end although this socket is open. */
+  unref(): void {
+    this.isUnreferenced = true
+    this.raw?.unref()
   }
 
   get isClosed(): boolean {

@@ -5,6 +5,8 @@
 import type { ErrorName } from '#core/base/errors/error-table.js'
 import type { CodecName } from '#core/storage/log/record-batch.js'
 import type { HeartbeatReply, HeartbeatCommand } from '../processing/heartbeat-sender.js'
+import type { Connection } from '../connection.js'
+import type { Caller, Run } from '../runs.js'
 import type * as spans from '../spans.js'
 import type { ByteReader } from '#core/base/bytes/byte-reader.js'
 import type { StreamBusError } from '#core/base/errors/streambus-error.js'
@@ -50,6 +52,14 @@ export interface Platform {
   onStopSignal?(stop: () => Promise<void>): () => void
   /** The process waits for this before it ends by a signal. */
   beforeEnd?(closing: Promise<unknown>): void
+  /** Runs a handler, so that `forCaller` knows it. */
+  readonly asCaller?: <Result>(caller: Caller, call: () => Result) => Result
+  /** See the function of that name in runs.ts. */
+  forCaller?(closing: Promise<void>, runs: Iterable<Run>): Promise<void>
+  /** See node-promise-watch.ts. */
+  watchPromises?(onLife: () => void): () => void
+  /** Receives the timer of each of a client's connections. */
+  ticksBy?(connection: Connection, timer: unknown): void
   /** Starts the thread that sends heartbeats. Without this, it is a web worker. */
   startHeartbeats?: StartHeartbeats
   /** Receives the pushes of all of a client's connections. See `ConnectionUser`. */

@@ -14,14 +14,9 @@ import type { Platform } from '../platform/platform.js'
 import { abortable } from '../waiter.js'
 import type { ConsumerOptions } from '../consumer-options.js'
 import { warn } from './consumer-driver.js'
-import {
-  type DeadLetterClient,
-  DeadLetters,
-  isDeadLetter,
-  reasonOf,
-  sentBack,
-  type SentBackRecord,
-} from './dead-letters.js'
+import { type DeadLetterClient, DeadLetters, isDeadLetter, sentBack, type SentBackRecord } from './dead-letters.js'
+import { reasonOf } from './failure-reason.js'
+import { HandlerCalls } from './handler-calls.js'
 import { KeyOrder } from './key-order.js'
 import { DeadLetterWarnings } from './dead-letter-warnings.js'
 import {
@@ -32,6 +27,7 @@ import {
   retryPlanOf,
   type RunOptions,
 } from './run-options.js'
+import type { Run } from '../runs.js'
 import { Slots } from '../slots.js'
 import { stoppedError } from './stopped-error.js'
 import { withTimeLimit } from './time-limit.js'
@@ -42,10 +38,14 @@ const signOfLifeMs = 5000
 type Item = ConsumedRecord | ConsumedBatch
 type Callback = (item: never, attempt: number) => unknown
 
+export interface RunClient extends DeadLetterClient {
+  readonly runs: Set<Run>
+}
+
 /** What a run needs of its consumer. */
 export interface RunConsumer {
   readonly feed: ConsumerFeed
-  readonly client: DeadLetterClient
+  readonly client: RunClient
   readonly options: ConsumerOptions
   readonly platform: Platform
   /** Resolves when the run is over and the group has been notified. */
@@ -61,6 +61,7 @@ export class ConsumerRun {
   private readonly feed: ConsumerFeed
   private readonly options: RunOptions
   private readonly callback: Callback
+  private readonly calls: HandlerCalls
   private readonly retry: RetryPlan
   private readonly slots: Slots
   private readonly deadLetters: DeadLetters | undefined
@@ -82,7 +83,8 @@ export class ConsumerRun {
     this.isAtMostOnce = group !== undefined && consumer.options.commit === 'taken'
     this.feed = consumer.feed
     this.options = options
-    const callback = withTimeLimit((eachRecord ?? eachBatch)!, options.timeoutMs)
+    this.calls = new HandlerCalls(consumer)
+    const callback = withTimeLimit((eachRecord ?? eachBatch)!, options.timeoutMs, this.calls.cancelled)
     this.callback = consumer.platform.withProcessSpans?.(callback, group) ?? callback
     this.retry = retryPlanOf(retry, group !== undefined && !this.isAtMostOnce)
     this.slots = new Slots(concurrencyOf(options))
@@ -101,7 +103,12 @@ export class ConsumerRun {
     }
   }
 
-  async toEnd(): Promise<void> {
+  /** Without a group nothing is stored, so closing the client has no reason to wait for the handler. */
+  toEnd(): Promise<void> {
+    return this.group === undefined ? this.callAll() : this.calls.during(() => this.callAll())
+  }
+
+  private async callAll(): Promise<void> {
     const forget = this.endsOnSignal
       ? this.consumer.platform.onStopSignal?.(() => {
           this.feed.close()
@@ -251,12 +258,14 @@ export class ConsumerRun {
     // Avoid `timed`, which would cost another promise per record.
     const times = this.feed.driver?.callTimes
     const call = times?.begin(performance.now()) ?? 0
+    this.calls.callCount++
     try {
       await result
-      return true
+      return !this.calls.cancelled.aborted
     } catch (error) {
       return this.tryAgain(taken, item, error)
     } finally {
+      this.calls.callCount--
       times?.end(call)
     }
   }
@@ -266,7 +275,7 @@ export class ConsumerRun {
     const times = this.feed.driver?.callTimes
     const call = times?.begin(performance.now()) ?? 0
     try {
-      return await result
+      return await this.calls.counted(result)
     } finally {
       times?.end(call)
     }
@@ -286,6 +295,7 @@ export class ConsumerRun {
         error = thrown
       }
     }
+    if (this.calls.cancelled.aborted) return false
     const { topic, partition } = taken.batch
     const at = { topic, partition, ...rangeOf(item) }
     return this.decide(taken, at, error, attempt, 'offset' in item ? [item] : item)

@@ -33,7 +33,7 @@ function textOf(thrown: unknown, depth: number): string {
   for (const detail of [...causes, ...words(code, status, statusCode, statusText)])
     if (![head, ...details].some((said) => said.includes(detail))) details.push(detail)
   if (head !== '') return details.length === 0 ? head : `${head} (${details.join(', ')})`
-  const own = 'toString' in thrown && !Array.isArray(thrown) ? String(thrown) : '[object '
+  const own = 'toString' in thrown && !Array.isArray(thrown) ? String(thrown as Error) : '[object '
   return own.startsWith('[object ') ? withFields(thrown, details) : own
 }
 

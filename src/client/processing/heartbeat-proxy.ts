@@ -11,6 +11,7 @@ import {
   type GroupHeartbeatResponse,
   readErrorBody,
   readGroupHeartbeatResponse,
+  readRenewJobsResponse,
   writeAuthenticateRequest,
   writeGroupHeartbeatRequest,
   writeHelloRequest,
@@ -26,6 +27,11 @@ import { browserHeartbeats } from './thread-source.generated.js'
 export interface BeatListener {
   answered(response: GroupHeartbeatResponse, askedAtMs: number): void
   refused(error: StreamBusError): void
+}
+
+/** A queue's worker learns how many locks it had when the renewal arrived. */
+export interface RenewalListener {
+  renewed(lockCount: number, askedAtMs: number): void
 }
 
 /** How long to wait before asking for a new token after the broker refused the last one. */
@@ -60,7 +66,7 @@ const startInBrowser: StartHeartbeats = (onReply) => {
 export class HeartbeatProxy {
   private readonly connection: Connection
   private readonly number = nextNumber++
-  private readonly listeners = new Map<number, Partial<BeatListener> & { renewed?(): void }>()
+  private readonly listeners = new Map<number, Partial<BeatListener & RenewalListener>>()
   /** Kept for replay to a thread that starts late. */
   private readonly commands = new Map<number, HeartbeatCommand>()
   private url = ''
@@ -100,8 +106,8 @@ export class HeartbeatProxy {
     return beat
   }
 
-  /** Keeps the channel open until `end`. A queue's worker gets `renewed` for each answer. */
-  listen(listener: BeatListener | { renewed(): void }): number {
+  /** Keeps the channel open until `end`. */
+  listen(listener: BeatListener | RenewalListener): number {
     const beat = nextNumber++
     void this.prepare()
     this.listeners.set(beat, listener)
@@ -197,7 +203,7 @@ export class HeartbeatProxy {
       const listener = this.listeners.get(header.correlationId)
       if ((header.flags & MessageFlag.error) === 0) {
         if (header.api === Api.GroupHeartbeat) listener?.answered?.(readGroupHeartbeatResponse(body), askedAtMs)
-        if (header.api === Api.RenewJobs) listener?.renewed?.()
+        if (header.api === Api.RenewJobs) listener?.renewed?.(readRenewJobsResponse(body).jobs, askedAtMs)
         return
       }
       const { code, message } = readErrorBody(body)

@@ -22,15 +22,15 @@ export class RetryingRequests {
 
   /**
    * `callOf` builds the request for each attempt. Rejects on an error that is not retriable, when `signal` aborts, or
-   * when the client is closed.
+   * when the client is closed. The caller can mend the errors in `own`, so they reject too.
    */
-  async ask<Response>(callOf: () => Call<Response>, signal: AbortSignal): Promise<Response> {
+  async ask<Response>(callOf: () => Call<Response>, signal: AbortSignal, own?: readonly string[]): Promise<Response> {
     for (let attempt = 1; ; attempt++) {
       try {
         return await this.connection.request(callOf(), { signal })
       } catch (error) {
         const hasEnded = signal.aborted || this.connection.state === 'closed'
-        if (hasEnded || !StreamBusError.is(error) || !error.retriable) throw error
+        if (hasEnded || !StreamBusError.is(error) || !error.retriable || own?.includes(error.name)) throw error
         if (attempt % warnAfterAttempts === 0) this.warn(error)
       }
       await delay(backoffMs(attempt, backoff, Math.random()), signal)

@@ -23,8 +23,8 @@ export interface RetryOptions {
 export interface RunAttempt {
   /** 1 for this consumer's first call with the record or batch, 2 for its first retry, and so on. */
   readonly attempt: number
-  /** With `timeoutMs`, it fires when the time is up. Pass it to `fetch` and the like. */
-  readonly signal: AbortSignal | undefined
+  /** Fires when the `timeoutMs` of the run, or of `client.close`, is over. Pass it to `fetch` and the like. */
+  readonly signal: AbortSignal
 }
 
 /** The options of `consumer.run`: either `eachRecord` or `eachBatch`. */

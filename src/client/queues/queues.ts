@@ -1,6 +1,6 @@
 /**
  * What the methods of a queue do. Pages load this file when they first use a queue.
- * Runs on: main thread of clients, browsers. Touches: the connection, producers of its own.
+ * Runs on: main thread of clients, browsers. Touches: the connection, the client's runs.
  */
 import { parseQuantity } from '#core/base/config/quantity.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
@@ -8,11 +8,10 @@ import { delayHeader } from '#core/storage/log/delayed-record.js'
 import type { ConfigEntry } from '#core/wire/protocol/codecs.generated.js'
 import type { JobExplanation, OpenedQueue, QueueDescription } from '#core/wire/protocol/queue-documents.js'
 import type { OptionNames } from '../check-options.js'
-import type { Client } from '../client.js'
+import type { Client, CloseOptions } from '../client.js'
 import type { CallOptions } from '../connection.js'
 import { sendBack } from '../processing/dead-letter-reader.js'
 import { RetryingRequests } from '../processing/retrying-requests.js'
-import type { Producer } from '../producer.js'
 import type { ProducerRecord } from '../producer-options.js'
 import type {
   AddedJob,
@@ -23,8 +22,10 @@ import type {
   RedriveOptions,
   WorkOptions,
 } from '../queue-types.js'
-import { type Headers, headersToBytes } from '../text-bytes.js'
+import { finishCalls, forCaller, type Run } from '../runs.js'
+import type { HeaderPair } from '../text-bytes.js'
 import type { TypedTopic } from '../typed-topic.js'
+import { JobSender, type QueueToOpen } from './job-sender.js'
 import { configureQueue, describeQueue, explainJob, openQueue, resetQueue, withQueues } from './queue-calls.js'
 import { checkWhole, usage, workPlanOf } from './work-plan.js'
 import { Worker } from './worker.js'
@@ -36,21 +37,20 @@ const addNames: OptionNames<AddOptions<unknown>> = { key: 1, delay: 1, at: 1, he
 const redriveNames: OptionNames<RedriveOptions> = { filter: 1, toTopic: 1, signal: 1 }
 const noName = 'Use add(value, options). Jobs have no name; put it into the value or a header.'
 const deadLetterSetting = 'errors.deadletterqueue.topic.name'
-/** A due job is read with its batch, long after its neighbours. */
-const delayedBatchBytes = 16 * 1024
+
+/** A job as it was when `add` was called. */
+export type JobRecord = ProducerRecord & { readonly headers: readonly HeaderPair[] | undefined }
 
 export class OpenQueue<Value, Key> {
   private readonly client: Client
   private readonly topic: TypedTopic<Value, Key>
   private readonly name: { readonly group: string; readonly topic: string }
   private readonly partitions: number
-  private readonly producers: { now?: Producer; later?: Producer } = {}
-  /** What ends each call of `work`, and resolves when it has ended. */
-  private readonly stops = new Set<() => Promise<void>>()
-  private opening: Promise<OpenedQueue> | undefined
-  private opened: OpenedQueue | undefined
-  /** Calls of `add` that wait for the queue to open. Later ones must not pass them. */
-  private waitingCount = 0
+  private readonly toOpen: QueueToOpen
+  /** Each call of `work`, and what resolves when it has ended. */
+  private readonly runs = new Map<Run, Promise<void>>()
+  private addingCount = 0
+  private readonly whenAdded: (() => void)[] = []
 
   constructor(client: Client, group: string, topic: TypedTopic<Value, Key>, options: QueueOptions<Value, Key>) {
     client.connection.checkOptions('queue()', options, queueNames)
@@ -59,6 +59,7 @@ export class OpenQueue<Value, Key> {
     this.topic = topic
     this.name = { group, topic: topic.name }
     this.partitions = checkWhole('partitions', options.partitions ?? 1, 2000)
+    this.toOpen = { id: `${topic.name} ${group}`, opener: this.openCall(false, []) }
   }
 
   private openCall(isWorker: boolean, settings: readonly ConfigEntry[]) {
@@ -66,49 +67,32 @@ export class OpenQueue<Value, Key> {
   }
 
   open(): Promise<OpenedQueue> {
-    if (this.opening !== undefined) return this.opening
-    const { client } = this
-    this.opening = withQueues(client.connection)
-      .request(this.openCall(false, []))
-      .finally(() => (this.opening = undefined))
-    const ready = this.opening.then(
-      () => {},
-      () => {},
-    )
-    const close = (): Promise<void> => ready
-    client.closers.add(close)
-    void ready.then(() => client.closers.delete(close))
-    return this.opening
+    const { connection, closers } = this.client
+    const opening = withQueues(connection).request(this.toOpen.opener)
+    const close = (): Promise<unknown> => opening.catch(() => {})
+    closers.add(close)
+    return opening.finally(() => closers.delete(close))
   }
 
-  async add(record: ProducerRecord, options: AddOptions<Key>, argumentCount: number): Promise<AddedJob> {
-    const { client, producers } = this
+  async add(job: JobRecord, options: AddOptions<Key>, argumentCount: number): Promise<AddedJob> {
+    const { client } = this
     // A third argument reveals BullMQ's add(name, data, options).
     if (argumentCount > 2) throw new StreamBusError('USAGE', 'add() got three arguments', { remedy: noName })
     client.connection.checkOptions('add(value, options)', options, addNames)
     const { signal } = options
     const nowMs = Date.now()
     const delayMs = delayOf(options, nowMs)
-    // The topic may have been given a longer limit since.
-    if (this.opened === undefined || this.waitingCount > 0 || delayMs > this.opened.maxDelayMs) {
-      this.waitingCount++
-      try {
-        this.opened = await this.open()
-      } finally {
-        this.waitingCount--
-      }
-    }
-    if (delayMs > this.opened.maxDelayMs) throw tooLate(this.name.topic, delayMs, this.opened.maxDelayMs)
-    const callOptions = signal && { signal }
-    const sent =
+    const record: ProducerRecord =
       delayMs === 0
-        ? (producers.now ??= client.producer({ lingerMs: 0 })).send(record, callOptions)
-        : (producers.later ??= client.producer({ lingerMs: 0, batchBytes: delayedBatchBytes })).send(
-            { ...record, timestampMs: nowMs + delayMs, headers: withDelayHeader(record.headers) },
-            callOptions,
-          )
-    const { partition, offset } = await sent
-    return { id: `${partition}:${offset}`, partition, offset }
+        ? job
+        : { ...job, timestampMs: nowMs + delayMs, headers: [...(job.headers ?? []), [delayHeader, '']] }
+    this.addingCount++
+    try {
+      const { partition, offset } = await JobSender.of(client).send(this.toOpen, { record, delayMs, signal })
+      return { id: `${partition}:${offset}`, partition, offset }
+    } finally {
+      if (--this.addingCount === 0) for (const resolve of this.whenAdded.splice(0)) resolve()
+    }
   }
 
   async work(first: WorkOptions | JobHandler<Value, Key>, second: JobHandler<Value, Key> | undefined): Promise<void> {
@@ -125,39 +109,49 @@ export class OpenQueue<Value, Key> {
     const plan = workPlanOf(connection, options)
     const ending = new AbortController()
     let worker: Worker<Value, Key> | undefined
-    const run = async (): Promise<void> => {
-      const requests = new RetryingRequests(withQueues(connection), ({ message }) =>
-        console.warn(`streambus: ${message}. Still trying.`),
-      )
-      const opened = await requests
-        .ask(() => this.openCall(true, plan.settings), ending.signal)
-        .catch((error: unknown) => {
-          if (!ending.signal.aborted) throw error
-        })
-      if (opened === undefined || ending.signal.aborted) return
-      this.checkRefused(opened)
-      await (worker = new Worker(this.name.group, this.topic, plan, handler)).run()
+    const requests = new RetryingRequests(withQueues(connection), ({ message }) =>
+      console.warn(`streambus: ${message}. Still trying.`),
+    )
+    const open = (signal: AbortSignal): Promise<void> =>
+      requests
+        .ask(() => this.openCall(true, plan.settings), signal)
+        .then(
+          (opened) => this.checkRefused(opened),
+          (error: unknown) => {
+            if (!signal.aborted) throw error
+          },
+        )
+    const running = open(ending.signal).then(() => {
+      if (ending.signal.aborted) return undefined
+      worker = new Worker({ group: this.name.group, topic: this.topic, open }, plan, handler)
+      return worker.run()
+    })
+    const ended = running.catch(() => {})
+    const run: Run = {
+      get callCount() {
+        return worker?.callCount ?? 0
+      },
+      get closerCount() {
+        return worker?.closerCount ?? 0
+      },
+      stop: () => (ending.abort(), worker?.stop()),
+      cancel: () => worker?.cancel(),
     }
-    const running = run()
-    const stop = (): Promise<void> => {
-      ending.abort()
-      worker?.stop()
-      return running.catch(() => {})
-    }
-    const onAbort = (): void => void stop()
-    const abandon = (): void => {
-      onAbort()
-      worker?.abandon()
-    }
+    const stop = (): Promise<void> => (run.stop(), ended)
+    const onAbort = (): void => run.stop()
+    const abandon = (): void => (run.stop(), worker?.abandon())
     const forgetSignals = options.endOnSignal === false ? undefined : connection.platform.onStopSignal?.(stop)
-    for (const set of [this.stops, client.closers]) set.add(stop)
+    this.runs.set(run, ended)
+    client.runs.add(run)
+    client.closers.add(stop)
     client.onClosed.add(abandon)
     options.signal?.addEventListener('abort', onAbort)
     if (options.signal?.aborted === true) onAbort()
     try {
       await running
     } finally {
-      for (const set of [this.stops, client.closers]) set.delete(stop)
+      for (const runs of [this.runs, client.runs]) runs.delete(run)
+      client.closers.delete(stop)
       client.onClosed.delete(abandon)
       options.signal?.removeEventListener('abort', onAbort)
       forgetSignals?.()
@@ -223,13 +217,16 @@ export class OpenQueue<Value, Key> {
     return counts
   }
 
-  async close(): Promise<void> {
-    await Promise.all(Array.from(this.stops, (stop) => stop()))
-    await this.opening?.catch(() => {})
-    const producers = Object.values(this.producers)
-    delete this.producers.now
-    delete this.producers.later
-    await Promise.all(producers.map((producer) => producer.close()))
+  close(options: CloseOptions = {}): Promise<void> {
+    const { connection } = this.client
+    connection.checkOptions('close()', options, { timeoutMs: 1 })
+    const [runs, ends] = [[...this.runs.keys()], [...this.runs.values()]]
+    const closing = finishCalls(runs, options.timeoutMs).then(async () => {
+      await Promise.all(ends)
+      if (this.addingCount > 0) await new Promise<void>((resolve) => this.whenAdded.push(resolve))
+    })
+    connection.platform.beforeEnd?.(closing)
+    return forCaller(connection.platform, closing, runs)
   }
 }
 
@@ -247,25 +244,7 @@ function delayOf({ delay, at }: AddOptions<unknown>, nowMs: number): number {
     return Math.max(0, Math.ceil(dueMs - nowMs))
   }
   const delayMs = typeof delay === 'string' ? parseQuantity(delay.trim(), 'ms') : delay
-  if (typeof delayMs === 'number' && delayMs >= 0 && Number.isFinite(delayMs)) return Math.ceil(delayMs)
-  throw usage('delay', delay, "0 or more milliseconds, or text such as '500ms', '30s', '5m', '2h' or '3d'")
-}
-
-function tooLate(topic: string, delayMs: number, maxDelayMs: number): StreamBusError {
-  const limit = maxDelayMs === 0 ? 'takes no delayed jobs' : `has delay.max.ms=${maxDelayMs}`
-  const isRaisable = delayMs <= 366 * 86_400_000
-  const remedy = isRaisable
-    ? `Run \`streambus topic alter ${topic} --config delay.max.ms=366d\`.`
-    : 'Use at most 366 days.'
-  return new StreamBusError('INVALID_TIMESTAMP', `the job's delay is ${delayMs} ms, but topic ${topic} ${limit}`, {
-    remedy,
-  })
-}
-
-const onlyDelay: Headers = [[delayHeader, '']]
-
-function withDelayHeader(headers: Headers | undefined): Headers {
-  if (headers === undefined) return onlyDelay
-  const decoder = new TextDecoder()
-  return [...headersToBytes(headers).map(({ key, value }) => [decoder.decode(key), value] as const), [delayHeader, '']]
+  // Programs write `due - Date.now()`.
+  if (typeof delayMs === 'number' && Number.isFinite(delayMs)) return Math.max(0, Math.ceil(delayMs))
+  throw usage('delay', delay, "milliseconds, or text such as '500ms', '30s', '5m', '2h' or '3d'")
 }

@@ -5,11 +5,12 @@
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { JobSettlement } from '#core/wire/protocol/codecs.generated.js'
 import type { Call, Connection } from '../connection.js'
+import { reasonOf } from '../processing/failure-reason.js'
 import { RetryingRequests } from '../processing/retrying-requests.js'
 import type { JobHandler } from '../queue-types.js'
 import type { TypedTopic } from '../typed-topic.js'
 import { delay } from '../waiter.js'
-import { JobRunner, maxPerRequest, textOf } from './job-runner.js'
+import { JobRunner, maxPerRequest, Outcome } from './job-runner.js'
 import { LockRenewal, lockMs } from './lock-renewal.js'
 import { settleJobs, takeJobs } from './queue-calls.js'
 import type { WorkPlan } from './work-plan.js'
@@ -18,12 +19,25 @@ import type { WorkPlan } from './work-plan.js'
 const busyLingerMs = 5
 /** How long a worker that stops keeps trying to reach the broker. By then its locks have run out anyway. */
 const farewellMs = lockMs
-/** Another broker may learn of a cluster's first queue a moment later. */
-const newQueueMs = 5000
+/** Someone has deleted the queue or its topic, or this broker has not yet learnt of them. */
+const goneErrors = ['GROUP_ID_NOT_FOUND', 'UNKNOWN_TOPIC_OR_PARTITION', 'UNKNOWN_TOPIC_ID']
+const reopenPauseMs = 100
+/** A job starts within this time of the request that locked it, which leaves enough for the first renewal. */
+const sureForMs = 0.6 * lockMs
+/** Jobs that have blocked the thread for this long are reported before the next one starts. */
+const maxBlockedMs = 50
 const confirmAfterMs = 1000
 const warningPauseMs = 10_000
 
+export interface WorkedQueue<Value, Key> {
+  readonly group: string
+  readonly topic: TypedTopic<Value, Key>
+  /** Creates what is missing. */
+  open(signal: AbortSignal): Promise<void>
+}
+
 export class Worker<Value, Key> {
+  private readonly queue: WorkedQueue<Value, Key>
   private readonly connection: Connection
   private readonly name: { readonly group: string; readonly topic: string; readonly worker: string }
   private readonly concurrency: number
@@ -33,8 +47,7 @@ export class Worker<Value, Key> {
   private readonly takes = new AbortController()
   private readonly settles = new AbortController()
   private readonly warnedMs = new Map<string, number>()
-  private readonly startedMs = Date.now()
-  private isStopping = false
+  private readonly stopping = new AbortController()
   private isTaking = false
   /** The outcomes that went with the last take. */
   private carried: readonly JobSettlement[] = []
@@ -47,7 +60,8 @@ export class Worker<Value, Key> {
   private wake: (() => void) | undefined
   private stopTimer: ReturnType<typeof setTimeout> | undefined
 
-  constructor(group: string, topic: TypedTopic<Value, Key>, plan: WorkPlan, handler: JobHandler<Value, Key>) {
+  constructor(queue: WorkedQueue<Value, Key>, plan: WorkPlan, handler: JobHandler<Value, Key>) {
+    const { group, topic } = queue
     const { connection } = topic.client
     const { concurrency, timeoutMs } = plan
     const random = Array.from(crypto.getRandomValues(new Uint8Array(8)), (byte) => byte.toString(16).padStart(2, '0'))
@@ -55,17 +69,38 @@ export class Worker<Value, Key> {
     const worker = names.join(' ').replace(/[^\w.-]+/g, '-')
     const onError =
       plan.onError ??
-      ((error, { id, attempt }) => this.warn('failed', `attempt ${attempt} of job ${id} failed: ${textOf(error)}`))
+      ((error, { id, attempt }) => this.warn('failed', `attempt ${attempt} of job ${id} failed: ${reasonOf(error)}`))
+    this.queue = queue
     this.connection = connection
     this.name = { group, topic: topic.name, worker }
     this.concurrency = concurrency
     this.runner = new JobRunner({ group, topic, handler, timeoutMs, onError, onFinished: () => this.finished() })
-    this.renewal = new LockRenewal(connection, { group, worker, timeoutMs }, () => this.hasJobs)
+    this.renewal = new LockRenewal(connection, {
+      group,
+      worker,
+      timeoutMs,
+      hasJobs: () => this.hasJobs,
+      oldestTakeMs: () => this.runner.oldestTakeMs,
+      renewed: (count, askedAtMs) => this.runner.noteLocks(count, askedAtMs),
+    })
     this.requests = new RetryingRequests(connection, ({ message }) => this.warn('retry', `still trying: ${message}`))
   }
 
+  get callCount(): number {
+    return this.runner.runningCount
+  }
+
+  get closerCount(): number {
+    return this.runner.closerCount
+  }
+
+  private get isStopping(): boolean {
+    return this.stopping.signal.aborted
+  }
+
   private get hasJobs(): boolean {
-    return this.runner.runningCount > 0 || this.runner.hasFinished || this.settling !== undefined
+    const { runner } = this
+    return runner.runningCount > 0 || runner.hasWaiting || runner.hasFinished || this.settling !== undefined
   }
 
   /** Resolves after `stop`, once the jobs under way have ended. */
@@ -73,7 +108,7 @@ export class Worker<Value, Key> {
     try {
       await this.renewal.prepare()
       await this.takeUntilStopped().catch((error: unknown) => this.fail(error))
-      this.isStopping = true
+      this.stopping.abort()
       this.settleSoon()
       while (this.runner.runningCount > 0 && this.connection.state !== 'closed') await this.change()
       await this.leave()
@@ -87,7 +122,7 @@ export class Worker<Value, Key> {
 
   stop(): void {
     if (this.isStopping) return
-    this.isStopping = true
+    this.stopping.abort()
     this.wake?.()
     if (!this.isTaking) return
     // With nothing to report, there is no reason to wait for a broker that is away.
@@ -95,6 +130,12 @@ export class Worker<Value, Key> {
     this.stopTimer = setTimeout(() => this.takes.abort(), farewellMs)
     const request = settleJobs({ ...this.name, settlements: [], endsWait: true, isLeaving: false })
     this.connection.request(request, { signal: this.takes.signal }).catch(() => this.takes.abort())
+  }
+
+  /** Call `stop` first. */
+  cancel(): void {
+    const count = this.runner.cancel()
+    if (count > 0) this.warn('cancelled', `the time to stop is over, so its jobs under way go back: ${count}`)
   }
 
   /** Call it when the connection is closed for good. Jobs that still run can't be settled any more. */
@@ -120,16 +161,46 @@ export class Worker<Value, Key> {
       this.carried = settlements
       this.settleSoon()
       const timer = settlements.length === 0 ? undefined : setTimeout(() => this.confirm(settlements), confirmAfterMs)
-      const { taken } = await this.ask(request, settlements, this.takes.signal).finally(() => {
+      const askedMs = Date.now()
+      const answer = await this.ask(request, settlements, this.takes.signal).finally(() => {
         this.isTaking = false
         clearTimeout(timer)
       })
-      // Leaving gives these jobs back.
-      if (this.isStopping) return
-      this.isBusy = taken.reduce((sum, { locks }) => locks.reduce((all, { count }) => all + count, sum), 0) === maxJobs
-      if (taken.length > 0) this.renewal.begin()
-      for (const part of taken) runner.start(part)
+      const count = runner.accept(answer?.taken ?? [], askedMs)
+      this.isBusy = count === maxJobs
+      if (count === 0) continue
+      this.renewal.begin(askedMs)
+      await this.startJobs(askedMs + sureForMs).finally(() => runner.giveBackWaiting())
     }
+  }
+
+  /** The answer may have waited in a frozen process, and each job may block the thread, so the locks may be gone. */
+  private async startJobs(sureUntilMs: number): Promise<void> {
+    const { runner, requests } = this
+    for (let reportedMs = Date.now(); runner.hasWaiting && !this.isStopping;) {
+      const nowMs = Date.now()
+      if (nowMs <= sureUntilMs && nowMs - reportedMs <= maxBlockedMs) {
+        runner.startNext(nowMs, sureUntilMs)
+        continue
+      }
+      await this.report()
+      reportedMs = Date.now()
+      if (reportedMs <= sureUntilMs) continue
+      const settlements = runner.renewalsOfWaiting()
+      const renewal = settleJobs({ ...this.name, settlements, endsWait: false, isLeaving: false })
+      // The next take meets the same error.
+      const renewed = await requests.ask(() => renewal, this.stopping.signal, goneErrors).catch(() => undefined)
+      if (renewed?.stale.length !== 0) return
+      sureUntilMs = reportedMs + sureForMs
+    }
+  }
+
+  /** Resolves when the broker has the outcomes so far, or the worker stops. */
+  private async report(): Promise<void> {
+    await new Promise<void>((resolve) => this.connection.platform.atEndOfTurn(resolve))
+    while (this.settling !== undefined && !this.isStopping) await this.change()
+    if (this.runner.hasFinished && this.settling === undefined) this.beginSettling()
+    while (this.settling !== undefined && !this.isStopping) await this.change()
   }
 
   /** A quota may hold a take back for long, and its settlements with it. Sending them twice does no harm. */
@@ -164,16 +235,19 @@ export class Worker<Value, Key> {
     this.isSettleDue = true
     const settle = (): void => {
       this.isSettleDue = false
-      if (!isNeeded()) return
-      this.settling = this.settle(false)
-        .catch((error: unknown) => this.fail(error))
-        .then(() => {
-          this.settling = undefined
-          this.settleSoon()
-        })
+      if (isNeeded()) this.beginSettling()
     }
     if (this.isBusy) setTimeout(settle, busyLingerMs)
     else this.connection.platform.atEndOfTurn(settle)
+  }
+
+  private beginSettling(): void {
+    this.settling = this.settle(false)
+      .catch((error: unknown) => this.fail(error))
+      .then(() => {
+        this.settling = undefined
+        this.finished()
+      })
   }
 
   private async settle(mayLeave: boolean): Promise<void> {
@@ -199,30 +273,33 @@ export class Worker<Value, Key> {
     }
   }
 
+  /** Resolves with nothing if the queue is gone and the worker stops. */
   private async ask<Answer extends { readonly stale: readonly number[] }>(
     call: Call<Answer>,
     settlements: readonly JobSettlement[],
     signal: AbortSignal,
-  ): Promise<Answer> {
+  ): Promise<Answer | undefined> {
     let sentCount = 0
     const counted: Call<Answer> = { ...call, write: (writer) => (sentCount++, call.write(writer)) }
     for (;;) {
       try {
-        const answer = await this.requests.ask(() => counted, signal)
+        const answer = await this.requests.ask(() => counted, signal, goneErrors)
         // In a repeat, settlements are stale because the first request has applied them.
         const late = sentCount === 1 && this.repeated !== settlements ? settlements[answer.stale[0] ?? -1] : undefined
-        if (late !== undefined)
+        if (late !== undefined && late.outcome !== Outcome.giveBack)
           this.warn('stale', `job ${late.partition}:${late.offset} ended after its lock, so it may run again`)
         return answer
       } catch (error) {
-        const isNew =
-          StreamBusError.is(error) && error.name === 'GROUP_ID_NOT_FOUND' && Date.now() - this.startedMs < newQueueMs
-        if (isNew) await delay(100, signal)
-        else {
-          if (!this.isStored(settlements))
-            this.warn('unsettled', 'the broker has not confirmed some finished jobs, so they may run again')
-          throw error
+        const isGone = StreamBusError.is(error) && goneErrors.includes(error.name)
+        if (isGone && !this.isStopping) {
+          await delay(reopenPauseMs, signal)
+          await this.queue.open(this.stopping.signal)
+          continue
         }
+        if (!this.isStored(settlements))
+          this.warn('unsettled', 'the broker has not confirmed some finished jobs, so they may run again')
+        if (isGone) return undefined
+        throw error
       }
     }
   }

@@ -11,6 +11,7 @@ import type { ConsumedRecord } from '../consumed-record.js'
 import type { Consumer } from '../consumer.js'
 import type { ConsumerFeed, FeedPart, Taken, TransactionalMember } from '../consumer-feed.js'
 import { loadPart } from '../load-part.js'
+import { HandlerCalls } from '../processing/handler-calls.js'
 import { metadataOf } from '../processing/offset-metadata.js'
 import type { Transaction, TransformOptions } from '../transaction-types.js'
 import { delay } from '../waiter.js'
@@ -83,6 +84,7 @@ class Transform {
   private readonly feed: ConsumerFeed
   private readonly member: TransactionalMember
   private readonly eachRecord: EachRecord
+  private readonly calls: HandlerCalls
   private readonly letters: TransformLetters | undefined
   private readonly inHand = new Map<FeedPart, Start>()
   /** The record that the program is working on. */
@@ -105,11 +107,16 @@ class Transform {
     this.consumer = consumer
     this.feed = consumer.feed
     this.member = member
+    this.calls = new HandlerCalls(consumer)
     const { platform, options } = consumer
     this.eachRecord = platform.withProcessSpans?.(eachRecord, options.group ?? options.name) ?? eachRecord
   }
 
-  async toEnd(): Promise<void> {
+  toEnd(): Promise<void> {
+    return this.calls.during(() => this.transformAll())
+  }
+
+  private async transformAll(): Promise<void> {
     const { feed, inHand } = this
     for (let failures = 0, first = await feed.next(); first !== undefined; first = await feed.next()) {
       let working: Promise<void> | undefined
@@ -118,7 +125,7 @@ class Transform {
         await this.runner.runOpen((open) => (working = this.work(taken, open)))
         failures = 0
       } catch (error) {
-        if (this.letters?.aborted()) failures = 0
+        if (this.letters?.aborted() || this.calls.cancelled.aborted) failures = 0
         else if (this.isProgramAtFault) this.stopAtCurrent(error)
         else {
           if (!mayPass(error) || ++failures === maxAttempts) throw error
@@ -203,7 +210,7 @@ class Transform {
       const record = (this.current = part.ahead.delete(offset) ? undefined : batch.record(reader))
       const result = record && (letters ? letters.call(eachRecord, record, open) : eachRecord(record, open.handle))
       const isAsync = typeof (result as PromiseLike<unknown> | undefined)?.then === 'function'
-      if (isAsync) await result
+      if (isAsync) await this.calls.counted(result)
       if (open.failure !== undefined) throw open.failure
       this.current = undefined
       if (!isAsync && count % recordsPerLook !== 0) continue
