@@ -3,6 +3,7 @@
  * Runs on: main. Touches: stdout, stderr.
  */
 import { once } from 'node:events'
+import { watchForRepeat } from '#src/client/platform/node-signals.js'
 import { type Cell, type TableOptions, tableLines } from '#src/terminal/columns.js'
 import type { Invocation } from './environment.js'
 import { jsonText, visible, visibleInLine } from '#core/base/text/safe-text.js'
@@ -109,19 +110,25 @@ export class DataOutput {
   }
 }
 
-/** Calls `interrupt` on Ctrl-C or SIGTERM. A second one ends the process in the default way. */
-export function onInterrupt(interrupt: () => void): () => void {
-  const onKey = () => {
+/** Calls `interrupt` on Ctrl-C or SIGTERM. A second one calls `again`, or ends the process in the default way. */
+export function onInterrupt(interrupt: () => void, again?: () => void): () => void {
+  let isRepeat: (() => boolean) | undefined
+  const forget = (): void => void process.off('SIGINT', onSignal).off('SIGTERM', onSignal)
+  const onSignal = (signal: NodeJS.Signals): void => {
+    if (isRepeat?.()) return
     // The terminal prints ^C at the cursor, so start a new line for the next message.
-    if (process.stderr.isTTY) process.stderr.write('\n')
-    interrupt()
+    if (signal === 'SIGINT' && process.stderr.isTTY) process.stderr.write('\n')
+    if (isRepeat === undefined) {
+      isRepeat = watchForRepeat()
+      return interrupt()
+    }
+    if (again !== undefined) return again()
+    forget()
+    process.kill(process.pid, signal)
   }
-  process.once('SIGINT', onKey)
-  process.once('SIGTERM', interrupt)
-  return () => {
-    process.off('SIGINT', onKey)
-    process.off('SIGTERM', interrupt)
-  }
+  process.on('SIGINT', onSignal).on('SIGTERM', onSignal)
+  // The repeat of this Ctrl-C must not end a command that is still closing.
+  return () => (isRepeat?.() ? void setTimeout(forget, 1000).unref() : forget())
 }
 
 export function countOf(count: number, what: string): string {

@@ -29,8 +29,14 @@ describe('queues on the command line', () => {
   })
 
   it('says when lines look like JSON and are none', async () => {
-    const { stderr } = await run('queue add pretty', '[\n{"n":1}\n]\n')
-    expect(stderr).to.contain('added 2 jobs without valid JSON, beginning with job 1; each line is one job\n')
+    for (const document of ['[\n{"n":1}\n]\n', '\r\n{\r\n"n":1\r\n}', '[{"n":1},\n{"n":2}]']) {
+      const { stdout, stderr, exitCode } = await run('queue add pretty', document)
+      expect(stderr).to.contain('JSON on several lines, but each line is one job; nothing was added')
+      expect([stdout, exitCode === 0]).to.deep.equal(['', false])
+    }
+    const { stdout, stderr } = await run('queue add pretty', '{"n":1}\n{n:2}\n')
+    expect(stdout).to.equal('0:0\n0:1\n')
+    expect(stderr).to.contain('added 1 job without valid JSON, beginning with job 2; each line is one job\n')
     expect((await run('queue add pretty {to:ann}')).stderr).to.contain('added 1 job without valid JSON\n')
     expect((await run('queue add pretty', 'a.png\nb.png\n')).stderr).to.equal('')
   })

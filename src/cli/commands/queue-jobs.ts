@@ -1,32 +1,26 @@
 /**
- * `queue add` and `queue work`.
- * Runs on: main. Touches: the client, stdin, stdout; `work` starts a process for each job.
+ * `queue add`.
+ * Runs on: main. Touches: the client, stdin, stdout.
  */
-import { type ChildProcess, spawn } from 'node:child_process'
-import { accessSync, constants, statSync } from 'node:fs'
-import { delimiter, join } from 'node:path'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
-import { jsonText, visibleInLine } from '#core/base/text/safe-text.js'
-import { bytes, type Client, type Codec, type Job, type JobAttempt, nullable, type Queue } from '#src/client/index.js'
+import { jsonText } from '#core/base/text/safe-text.js'
+import { bytes, type Client, type Codec, nullable, type Queue } from '#src/client/index.js'
 import type { HeaderArgument } from '../arguments.js'
 import type { Invocation } from '../environment.js'
-import { countOf, notice, onInterrupt, printLine } from '../output.js'
+import { countOf, notice, printLine } from '../output.js'
 import { readRecords } from '../records/record-source.js'
 import { withClient } from '../with-client.js'
 
-interface QueuePlace {
+export interface QueuePlace {
   readonly topic?: string
   readonly partitions?: number
 }
 
-type Value = Uint8Array | string | null
+export type Value = Uint8Array | string | null
 /** Values and keys pass through as they are. */
 const asItIs = nullable(bytes) as Codec<Value>
-/** EX_DATAERR of sysexits.h. */
-const rejectingExitCode = 65
-const killAfterMs = 1000
 
-function queueOf(client: Client, name: string, { topic, partitions }: QueuePlace): Queue<Value, Value> {
+export function queueOf(client: Client, name: string, { topic, partitions }: QueuePlace): Queue<Value, Value> {
   return client.queue(name, { topic, partitions, value: asItIs, key: asItIs })
 }
 
@@ -38,7 +32,7 @@ export interface AddJobsOptions extends QueuePlace {
   readonly encoding?: string
 }
 
-/** Notices values that aren't JSON among those that look like it: a typing mistake, or one document on many lines. */
+/** Notices values that aren't JSON among those that look like it. */
 class JsonWatch {
   private looksLikeJson = false
   private count = 0
@@ -46,7 +40,7 @@ class JsonWatch {
   private firstBad = 0
 
   see(value: Value): void {
-    const text = typeof value === 'string' ? value : new TextDecoder().decode(value ?? undefined)
+    const text = textOf(value)
     this.count++
     this.looksLikeJson ||= /^\s*[[{]/.test(text)
     try {
@@ -107,8 +101,11 @@ export function addJobs(
       nullIfEmpty: false,
       ignorePartition: false,
     } as const
-    const record = ({ value: line }: { readonly value: Value }): undefined =>
-      line?.length === 0 ? void blankCount++ : add(line)
+    const record = ({ value: line }: { readonly value: Value }): undefined => {
+      if (line?.length === 0) return void blankCount++
+      if (count + adding.length === 0) refuseJsonOnManyLines(line)
+      return add(line)
+    }
     await readRecords(process.stdin, source, { record, chunk }).catch(async (error: unknown) => {
       // The lines before an unreadable one were added.
       await chunk()
@@ -120,109 +117,15 @@ export function addJobs(
   })
 }
 
-export interface WorkOnJobsOptions extends QueuePlace {
-  readonly concurrency: number
-  readonly orderBy?: 'key' | 'none'
-  readonly attempts?: number
-  readonly backoff?: string
-  readonly timeLimit?: number
-  readonly maxJobs?: number
-}
-
-export async function workOnJobs(
-  invocation: Invocation,
-  name: string,
-  command: readonly string[],
-  options: WorkOnJobsOptions,
-): Promise<void> {
-  const { orderBy, attempts, backoff, timeLimit: timeoutMs, maxJobs = Number.POSITIVE_INFINITY } = options
-  requireProgram(command[0]!)
-  const ending = new AbortController()
-  let [startedCount, endedCount] = [0, 0]
-  const stopListening = onInterrupt(() => {
-    if (startedCount > endedCount) notice(invocation, `finishing ${countOf(startedCount - endedCount, 'job')} ...`)
-    ending.abort()
-  })
-  const handler = (job: Job<Value, Value>, attempt: JobAttempt): Promise<void> => {
-    if (++startedCount >= maxJobs) ending.abort()
-    return runCommand(command, job, attempt).finally(() => endedCount++)
-  }
-  const onError = (error: unknown, job: { readonly id: string; readonly attempt: number }): void =>
-    notice(invocation, visibleInLine(`attempt ${job.attempt} of job ${job.id} failed: ${(error as Error).message}`))
-  const concurrency = Math.min(options.concurrency, maxJobs)
-  const work = {
-    concurrency,
-    orderBy,
-    retry: { attempts, backoff },
-    timeoutMs,
-    onError,
-    signal: ending.signal,
-    endOnSignal: false,
-  }
-  await withClient(invocation, (client) => {
-    if (process.stderr.isTTY) notice(invocation, `waiting for jobs of ${name}; Ctrl-C stops`)
-    return queueOf(client, name, options).work(work, handler)
-  }).finally(stopListening)
-}
-
-/** A mistyped command would use up the attempts of every job. */
-function requireProgram(program: string): void {
-  if (process.platform === 'win32') return
-  const folders = program.includes('/') ? [''] : (process.env['PATH'] ?? '').split(delimiter)
-  const isRunnable = (path: string): boolean => {
-    try {
-      accessSync(path, constants.X_OK)
-      return statSync(path).isFile()
-    } catch {
-      return false
-    }
-  }
-  if (folders.some((folder) => isRunnable(folder === '' ? program : join(folder, program)))) return
-  throw new StreamBusError('USAGE', `there is no program "${program}" that may be run`, {
-    remedy: "Check its path and its permissions. For a line of shell code, use: -- sh -c 'CODE'",
+/** Each line of such a document would be a broken job. */
+function refuseJsonOnManyLines(firstLine: Value): void {
+  const text = textOf(firstLine).trim()
+  if (!/^[[{]$|^(\[\s*["{[]|\{\s*").*[[{,]$/.test(text)) return
+  throw new StreamBusError('USAGE', 'the input is JSON on several lines, but each line is one job; nothing was added', {
+    remedy: "Put each job on one line: pipe an array through `jq -c '.[]'`, and objects through `jq -c .`",
   })
 }
 
-/** The last line on the command's stderr becomes the job's reason. */
-function runCommand(
-  [program, ...words]: readonly string[],
-  job: Job<Value, Value>,
-  { attempt, signal }: JobAttempt,
-): Promise<void> {
-  const key = (job.record.keyText() ?? '').replaceAll('\0', '\ufffd').slice(0, 10_000)
-  const env = { ...process.env, JOB_ID: job.id, JOB_KEY: key, JOB_ATTEMPT: String(attempt) }
-  // In a process group of its own, Ctrl-C doesn't reach it, and the time limit reaches all its children.
-  const child = spawn(program!, words, {
-    env,
-    stdio: ['pipe', 'inherit', 'pipe'],
-    detached: process.platform !== 'win32',
-  })
-  let tail = ''
-  child.stderr.setEncoding('utf8').on('data', (text: string) => {
-    process.stderr.write(text)
-    tail = (tail + text).slice(-2000)
-  })
-  // A command need not read its input.
-  child.stdin.on('error', () => undefined).end(job.value ?? '')
-  signal.addEventListener('abort', () => {
-    kill(child, 'SIGTERM')
-    setTimeout(() => kill(child, 'SIGKILL'), killAfterMs)
-  })
-  return new Promise((resolve, reject) => {
-    child.on('error', reject).on('close', (code, killedBy) => {
-      if (code === 0) return resolve()
-      const lastLine = tail.trim().split('\n').at(-1)!
-      const end = killedBy === null ? `exit code ${code}` : `killed by ${killedBy}`
-      const message = lastLine === '' ? end : `${end}: ${lastLine}`
-      reject(Object.assign(new Error(message), { retriable: code !== rejectingExitCode }))
-    })
-  })
-}
-
-function kill(child: ChildProcess, signal: NodeJS.Signals): void {
-  try {
-    process.kill(-child.pid!, signal)
-  } catch {
-    child.kill(signal)
-  }
+function textOf(value: Value): string {
+  return typeof value === 'string' ? value : new TextDecoder().decode(value ?? undefined)
 }

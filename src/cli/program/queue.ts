@@ -12,6 +12,7 @@ const topic = ['--topic <TOPIC>', "the topic that has the jobs; default: the que
 const partitions = ['-p, --partitions <N>', 'for a topic that has to be created', asCount] as const
 const yes = ['-y, --yes', "don't ask for confirmation"] as const
 const jobs = () => import('../commands/queue-jobs.js')
+const worker = () => import('../commands/queue-work.js')
 const state = () => import('../commands/queue.js')
 
 function asDuration(text: string): number {
@@ -139,7 +140,7 @@ function addJobCommands(queue: Command, environment: CliEnvironment): void {
     .option(...topic)
     .option(...partitions)
     .action(async (name, words, options, command) =>
-      (await jobs()).workOnJobs(invocationOf(command, environment), name, words, options),
+      (await worker()).workOnJobs(invocationOf(command, environment), name, words, options),
     )
   examples(work, environment, [['queue work emails --concurrency 4 -- ./send-mail.sh']])
 }
