@@ -357,6 +357,13 @@ export const parts: readonly Part[] = [
     steps: { busy: [longTests('schemas')] },
   },
   {
+    name: 'deploys',
+    job: 'ecosystem',
+    when: 'occasional',
+    paths: ['src/client/queues/', 'src/client/platform/', 'src/cli/commands/queue-', 'src/cli/commands/job-'],
+    steps: { busy: ['npm test -- test/slow/deploys.test.ts --fgrep "(long)"'] },
+  },
+  {
     name: 'flow',
     job: 'ecosystem',
     when: 'occasional',
