@@ -44,6 +44,7 @@ export interface ReadOptions {
 const keepMs = 2000
 const piecesPerPartition = 64
 const overheadBytes = 400
+const ignore = (): void => undefined
 
 export class BatchCache {
   private readonly services: BaseServices
@@ -59,13 +60,30 @@ export class BatchCache {
 
   /** Rejects with the errors of a fetch, except OFFSET_OUT_OF_RANGE. */
   read(partitionId: number, offset: number, options: ReadOptions): Piece | Promise<Piece> {
+    const kept = this.find(partitionId, offset, options)
+    if (kept !== undefined) return kept
+    const fetching = this.fetch(partitionId, offset, options)
+    this.services.context.router.flushShards()
+    return fetching
+  }
+
+  /** Fetches the pieces at once, because waking the threads for each costs more than reading it. Never rejects. */
+  async readAhead(partitionId: number, offsets: readonly number[], options: ReadOptions): Promise<void> {
+    const missing = offsets.filter((offset) => this.find(partitionId, offset, options) === undefined)
+    // The cache alone keeps the pieces, so that its limit holds if they turn out to be large.
+    const fetches = missing.map((offset) => this.fetch(partitionId, offset, options).then(ignore, ignore))
+    if (fetches.length > 0) this.services.context.router.flushShards()
+    await Promise.all(fetches)
+  }
+
+  private find(partitionId: number, offset: number, options: ReadOptions): Piece | undefined {
     const oldestMs = this.services.context.loop.nowMs() - keepMs
     const pieces = this.byPartition.get(partitionId) ?? []
     for (let index = pieces.length - 1; index >= 0 && pieces[index]!.readMs > oldestMs; index--) {
       const piece = pieces[index]!
       if (piece.offset <= offset && offset < piece.nextOffset && piece.isCommitted === options.isCommitted) return piece
     }
-    return this.fetch(partitionId, offset, options)
+    return undefined
   }
 
   open(piece: Piece, batch: CachedBatch, account: Account): OpenBatch | Promise<OpenBatch> {
@@ -143,7 +161,6 @@ export class BatchCache {
         router.fetches.cancel(fetch)
         reject(this.services.errorOf(errorTable.REQUEST_TIMED_OUT.code, partitionId))
       })
-      router.flushShards()
     })
   }
 

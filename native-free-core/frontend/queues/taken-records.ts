@@ -5,7 +5,7 @@
 import type { LockedRange, Outcome, Settled } from '#core/coordinators/share/messages.js'
 import { batchHeaderBytes } from '#core/storage/log/record-batch.js'
 import type { Account } from '../fair/account.js'
-import { type BatchCache, type CachedBatch, indexIn, type Piece } from './batch-cache.js'
+import { type BatchCache, type CachedBatch, indexIn, type Piece, type ReadOptions } from './batch-cache.js'
 import { bytesOf, type OpenBatch, type Span } from './open-batch.js'
 
 export interface TakeBudget {
@@ -25,6 +25,12 @@ export interface RecordsOptions {
 
 /** How long a copy gets to catch up with records that the coordinator has seen. */
 const catchUpMs = 500
+/** Scattered jobs get a small read each. Dense ones read ahead, also for the next take. */
+const ReadBytes = { scattered: 4096, dense: 512 * 1024 } as const
+/** Jobs are dense if they follow each other, or if this many lie within so many offsets. Fewer do that by chance. */
+const cluster = { ranges: 8, offsets: 400 } as const
+/** Scattered jobs are read this many at a time, as long as their batches are small. */
+const wave = { reads: 48, maxPieceBytes: 128 * 1024 } as const
 
 export class TakenRecords {
   /** Batches with the records of `delivered`. For our own protocols they are uncompressed, and have no others. */
@@ -37,6 +43,8 @@ export class TakenRecords {
   /** The first range that is not dealt with in full, and the first such offset. */
   private index = 0
   private offset: number
+  /** The first range that no wave has read. */
+  private waveEnd = 0
 
   /** The ranges must ascend. */
   constructor(options: RecordsOptions, ranges: readonly LockedRange[]) {
@@ -47,11 +55,14 @@ export class TakenRecords {
 
   /** If it rejects, what it has read so far stays valid, and the rest is in `returned`. */
   async read(): Promise<void> {
-    const { cache, partitionId, sender, isKafka } = this.options
+    let piece: Piece | undefined
     try {
       while (!this.isOver) {
-        const options = { isCommitted: !isKafka, maxBytes: this.wantedBytes, waitMs: catchUpMs, sender }
-        const piece = await cache.read(partitionId, this.offset, options)
+        if (piece !== undefined && piece.sizeBytes <= wave.maxPieceBytes && this.index >= this.waveEnd) {
+          await this.readWave()
+        }
+        const kind = this.isDense(this.index) ? 'dense' : 'scattered'
+        piece = await this.options.cache.read(this.options.partitionId, this.offset, this.readOptions(kind))
         if (piece.batches.length === 0 && this.offset >= piece.logStartOffset) return
         this.pass(piece.logStartOffset, 'gone')
         for (let at = indexIn(piece, this.offset); at < piece.batches.length && !this.isOver; at++) {
@@ -79,11 +90,24 @@ export class TakenRecords {
     return this.index === this.ranges.length || (leftBytes <= 0 && !isEmpty)
   }
 
-  /** Scattered jobs get a small read each. Dense ones read ahead, also for the next take. */
-  private get wantedBytes(): number {
-    const { offset, count } = this.ranges[this.index]!
-    const isDense = count > 1 || (this.ranges[this.index + 1]?.offset ?? Number.POSITIVE_INFINITY) < offset + 50
-    return isDense ? 512 * 1024 : 4096
+  private isDense(index: number): boolean {
+    const { offset, count } = this.ranges[index]!
+    if (count > 1 || this.ranges[index + 1]?.offset === offset + 1) return true
+    return (this.ranges[index + cluster.ranges - 1]?.offset ?? Number.POSITIVE_INFINITY) < offset + cluster.offsets
+  }
+
+  private readOptions(kind: keyof typeof ReadBytes): ReadOptions {
+    const { isKafka, sender } = this.options
+    return { isCommitted: !isKafka, maxBytes: ReadBytes[kind], waitMs: catchUpMs, sender }
+  }
+
+  private readWave(): Promise<void> {
+    const offsets: number[] = []
+    const end = Math.min(this.ranges.length, this.index + wave.reads)
+    for (this.waveEnd = this.index; this.waveEnd < end && !this.isDense(this.waveEnd); this.waveEnd++) {
+      offsets.push(this.ranges[this.waveEnd]!.offset)
+    }
+    return this.options.cache.readAhead(this.options.partitionId, offsets, this.readOptions('scattered'))
   }
 
   /** Deals with all wanted offsets below `endOffset`. */
