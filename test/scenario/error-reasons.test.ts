@@ -36,6 +36,19 @@ describe('the reasons of errors', () => {
     expect(missing).to.include({ reason: 'INTERNAL_TOPIC_MISSING', subject: '__transaction_state' })
   })
 
+  it('come with the remedy that fits them, not the usual one of their code', async () => {
+    const admin = fixture.root.admin()
+    const remedyOf = async (call: Promise<unknown>) => (await failureOf(call)).remedy
+    const internal = '__consumer_offsets'
+    await fixture.root.queue('delayed', { partitions: 2 }).create()
+    const altered = await failureOf(admin.alterTopicConfig(internal, { 'max.compaction.lag.ms': 500 }))
+    expect(altered.message).to.match(/belongs to the broker$/)
+    expect(altered.remedy).to.match(/^Only the broker changes its own topics/)
+    expect(await remedyOf(admin.createTopic({ name: '__transaction_state' }))).to.match(/^Choose another name/)
+    expect(await remedyOf(admin.alterTopicConfig('delayed', { 'delay.max.ms': 0 }))).to.match(/^Set it to 1 /)
+    expect(await remedyOf(fixture.root.producer().send({ topic: internal, value: '' }))).to.match(/topic of your own/)
+  })
+
   it('come from a quota', async () => {
     const row = { user: 'oidc:alice', values: { controller_mutation_rate: 0.001 } }
     await sendChanges(fixture.root, [{ table: 'quotas', action: 'edit', row }])

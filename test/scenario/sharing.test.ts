@@ -72,7 +72,9 @@ describe('a shared broker', () => {
     )
     expect(old.message).to.include('needs 0.16')
     expect(password.message).to.include('SCRAM').and.not.include('characters')
-    expect(commandLineRemedyOf(own, 'streambus')).to.equal('Only the broker changes its own topics.')
+    expect(commandLineRemedyOf(own, 'streambus')).to.equal(
+      'Only the broker changes its own topics. Use a topic of your own.',
+    )
   })
 
   it('says that a token is empty', async () => {

@@ -4,7 +4,7 @@
  */
 import { brokerOfCopy } from '#core/cluster/placement/cluster-image.js'
 import { type ReasonFields, reasonFieldsOf } from '#core/base/errors/error-reasons.js'
-import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { messageWithRemedy, StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { FromMetadata, ToMetadata } from '#core/cluster/metadata/metadata-control.js'
 import { encodeChanges } from '#core/cluster/metadata/metadata-change.js'
 import type { MetadataCommand } from '#core/cluster/metadata/metadata-command.js'
@@ -67,7 +67,8 @@ export class MetadataLoop {
     try {
       this.node.propose(token, command)
     } catch (error) {
-      this.refuse(token, StreamBusError.from(error))
+      const refusal = StreamBusError.from(error)
+      this.refuse(token, { ...refusal, message: messageWithRemedy(refusal) })
     }
   }
 

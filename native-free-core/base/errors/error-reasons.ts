@@ -22,7 +22,7 @@ export type ErrorReason =
   | 'FOREIGN_ARCHIVE'
   /** The stored groups can't be read. The subject is the number of their partition of __consumer_offsets. */
   | 'GROUPS_DAMAGED'
-  /** Only the broker may create, change or delete this topic. */
+  /** Only the broker may create, change, write or delete this topic. */
   | 'INTERNAL_TOPIC'
   /** The broker hasn't created this topic of its own. The subject is its name. */
   | 'INTERNAL_TOPIC_MISSING'

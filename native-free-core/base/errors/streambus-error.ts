@@ -8,7 +8,7 @@ import { type ErrorName, errorNameOf, errorTable } from './error-table.js'
 /** Works across copies of this module in one process, where instanceof does not. */
 const brand = Symbol.for('streambus.error')
 
-/** Replies have a message but no remedy, so those about queues put their own after this. */
+/** Replies have a message but no remedy, so an error that has its own puts it after this. */
 const remedyMark = '. Remedy: '
 
 /** A message from which `fromCode` restores the remedy too. */

@@ -92,9 +92,11 @@ export function missingTopic(name: string, message: string): StreamBusError {
   return isReservedTopicName(name) ? withReason(error, { reason: 'INTERNAL_TOPIC_MISSING', subject: name }) : error
 }
 
+const ownTopicRemedy = 'Only the broker changes its own topics. Use a topic of your own.'
+
 /** The error for a user who tries to create, change or delete an internal topic. */
-export function internalTopicRefusal(message: string, options: { readonly remedy?: string } = {}): StreamBusError {
-  return withReason(new StreamBusError('INVALID_TOPIC_EXCEPTION', message, options), { reason: 'INTERNAL_TOPIC' })
+export function internalTopicRefusal(message: string, { remedy = ownTopicRemedy } = {}): StreamBusError {
+  return withReason(new StreamBusError('INVALID_TOPIC_EXCEPTION', message, { remedy }), { reason: 'INTERNAL_TOPIC' })
 }
 
 /** Whether the schema registry was ever written to. */

@@ -15,7 +15,7 @@ import { assert } from '#core/base/errors/assert.js'
 import { type ErrorName, errorTable } from '#core/base/errors/error-table.js'
 import { internalTopicRefusal, isAuditTopic, missingTopic } from './internal-topics.js'
 import { type ReasonFields, reasonFieldsOf, withReason } from '#core/base/errors/error-reasons.js'
-import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { messageWithRemedy, StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { Uuid } from '#core/base/bytes/uuid.js'
 import {
   type AddPartitions,
@@ -85,7 +85,7 @@ export class MetadataState {
       return { ok: true, value: this.execute(parseCommand(command), index) }
     } catch (error) {
       if (!StreamBusError.is(error) || error.name === 'UNSUPPORTED_VERSION') throw error
-      const { name, message } = error
+      const [name, message] = [error.name, messageWithRemedy(error)]
       return { ok: false, error: name, code: errorTable[name].code, message, ...reasonFieldsOf(error) }
     }
   }

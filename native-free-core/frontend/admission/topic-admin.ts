@@ -6,6 +6,7 @@
 import type { Uuid } from '#core/base/bytes/uuid.js'
 import { plainTopicEntries } from '#core/base/config/topic-config.js'
 import { keepingRecords } from '#core/base/config/topic-tables.js'
+import { withReason } from '#core/base/errors/error-reasons.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { auditRetentionChangeOf } from '#core/cluster/metadata/audit-retention.js'
 import { checkFeatureLevel } from '#core/cluster/metadata/feature-level.js'
@@ -176,7 +177,7 @@ export class TopicAdmin {
     checkFeatureLevel(image, command)
     checkArchiveSetting(config, command)
     const result = new MetadataState(new MetadataImage(image)).apply(encodeCommand(command), image.version + 1)
-    if (!result.ok) throw new StreamBusError(result.error, result.message)
+    if (!result.ok) throw withReason(StreamBusError.fromCode(result.code, result.message), result)
     checkBatchLimit({ config, shardCount: router.proxies.length, image }, command)
   }
 

@@ -5,6 +5,7 @@
  */
 import { isMigrating } from '#core/base/config/topic-config.js'
 import { holdsStreams } from '#core/base/config/topic-kind.js'
+import { withReason } from '#core/base/errors/error-reasons.js'
 import type { ErrorName } from '#core/base/errors/error-table.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { type InternalTopicName, isAuditCopyName } from '#core/cluster/metadata/internal-topics.js'
@@ -68,14 +69,13 @@ export const writeRules: readonly WriteRule[] = [
     refuses: ({ kind, topic }) =>
       (topic.isInternal === true || isAuditCopyName(topic.name)) &&
       !(kind === 'deleteRecords' && coordinatorTopics.includes(topic.name)),
-    error: ({ topic }) =>
-      new StreamBusError(
-        'TOPIC_AUTHORIZATION_FAILED',
-        `only the broker writes to its topic ${topic.name}, whatever the ACLs say`,
-        {
-          remedy: 'Produce to a topic of your own.',
-        },
-      ),
+    error({ topic }) {
+      const what = `only the broker writes to its topic ${topic.name}, whatever the ACLs say`
+      const error = new StreamBusError('TOPIC_AUTHORIZATION_FAILED', what, {
+        remedy: 'Produce to a topic of your own.',
+      })
+      return withReason(error, { reason: 'INTERNAL_TOPIC' })
+    },
     kafkaErrors: { addToTransaction: 'TOPIC_AUTHORIZATION_FAILED' },
     example: { name: '__transaction_state' },
   },

@@ -27,6 +27,7 @@ export class InternalTopics {
       'INVALID_TOPIC_EXCEPTION',
       `a user created the topic ${name}, which the broker needs for itself. Copy the records that you need, then ` +
         `delete it: streambus topic delete ${name}`,
+      { remedy: 'The broker creates its own topic when it next needs it.' },
     )
   }
 

@@ -215,7 +215,10 @@ export class BinarySession extends Session {
     const { OpenQueue, SendBack, DeleteGroup } = codecs.Api
     const mayBeQueue = (apiNumber >= OpenQueue && apiNumber <= SendBack) || apiNumber === DeleteGroup
     const failure = StreamBusError.from(error)
-    this.writeError(body, failure, mayBeQueue || failure.reason === 'DELETIONS_MISSED')
+    // Clients have advice of their own on logins and rights.
+    const isAccess = failure.name.includes('AUTH') && failure.reason !== 'INTERNAL_TOPIC'
+    const withRemedy = mayBeQueue || (this.readsReasons && !isAccess) || failure.reason === 'DELETIONS_MISSED'
+    this.writeError(body, failure, withRemedy)
     this.out.end()
     this.context.metrics.answered(kindOf(apiNumber), performance.now() - startedMs, true)
     this.context.router.flushLater(this)

@@ -6,7 +6,7 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import type { BrokerConfig } from '#core/base/config/broker-config.js'
 import { reasonFieldsOf } from '#core/base/errors/error-reasons.js'
-import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { messageWithRemedy, StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { QuorumProgress } from '#core/cluster/quorum/quorum-progress.js'
 import { Principal } from '#core/frontend/auth/principal.js'
 import type { ClusterAccess } from '#core/frontend/cluster-access.js'
@@ -247,7 +247,7 @@ export abstract class FrontEndProxy<Listening = unknown> {
       worker?.post({ kind: 'answer', id, value } satisfies ToFrontEnd)
     } catch (thrown) {
       const error = StreamBusError.from(thrown)
-      const { code, message } = error
+      const [code, message] = [error.code, messageWithRemedy(error)]
       worker?.post({ kind: 'refusal', id, code, message, ...reasonFieldsOf(error) } satisfies ToFrontEnd)
     }
   }
