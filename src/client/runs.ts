@@ -10,6 +10,7 @@ export interface Run {
   readonly callCount: number
   /** How many of them wait for a `close` that they have called. */
   readonly closerCount: number
+  readonly whenEnded: Promise<void>
   /** Starts no more calls. */
   stop(): void
   /** Fires the signals of the calls under way. Their work goes to another worker, however they end. */
@@ -37,8 +38,9 @@ export async function finishCalls(runs: Iterable<Run>, timeoutMs = Number.POSITI
       run.stop()
       if (lateMs >= 0) run.cancel()
     }
-    if (!hasCalls(runs)) return
-    await delay(pollMs)
+    const busy = [...runs].filter(({ callCount }) => callCount > 0)
+    if (busy.length === 0) return
+    await Promise.race([delay(pollMs), Promise.all(busy.map(({ whenEnded }) => whenEnded))])
   }
 }
 

@@ -73,6 +73,20 @@ describe('stopping a worker', () => {
     expect(await worker.ended).to.equal('SIGINT')
   })
 
+  it("adds, works and closes under the fake timers of a program's tests", async () => {
+    const queue = fixture.newQueue()
+    const program = programs.node(`require('node:test').mock.timers.enable({ now: Date.now() })
+      const queue = client.queue('${queue.name}')
+      await queue.add(1)
+      const started = Promise.withResolvers()
+      const working = queue.work(() => (started.resolve(), queue.describe()))
+      await started.promise
+      await Promise.all([client.close(), working])
+      process.exit(0)`)
+    expect(await program.ended).to.equal(0)
+    expect(await queue.describe()).to.include({ done: 1 })
+  })
+
   describe('`queue work`', () => {
     const work = (name: string, options: string, script: string) =>
       programs.cli('queue', 'work', name, ...options.split(' '), '--', 'sh', '-c', script)

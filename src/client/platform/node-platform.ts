@@ -19,6 +19,8 @@ import { checkTls, loadWebSocket, NodeSocket } from './node-socket.js'
 import type { Platform } from './platform.js'
 
 setOptionHints(foreignOptions)
+/** The fake timers of a program's tests replace the global one, and then no request would be sent. */
+const realSetImmediate = setImmediate
 
 export const nodePlatform: Platform = {
   defaultClientName: `streambus-node/${process.version}`,
@@ -31,7 +33,7 @@ export const nodePlatform: Platform = {
   produceSockets: (home) => new NodeProduceSockets(home),
   checkTls,
   causeOf: nodeCauseOf,
-  atEndOfTurn: (callback) => void setImmediate(callback),
+  atEndOfTurn: (callback) => void realSetImmediate(callback),
   // ws and zlib already return Buffers, and a Buffer's own subarray() is the faster way to a view.
   viewOf: (bytes, start, end) =>
     bytes instanceof Buffer

@@ -10,12 +10,14 @@ import { cancelledError } from './time-limit.js'
 export class HandlerCalls implements Run, Caller {
   callCount = 0
   closerCount = 0
+  readonly whenEnded: Promise<void>
   private readonly consumer: RunConsumer
   private readonly cancelling = new AbortController()
   readonly cancelled = this.cancelling.signal
 
   constructor(consumer: RunConsumer) {
     this.consumer = consumer
+    this.whenEnded = consumer.whenEnded
   }
 
   /** `body` makes the calls. */

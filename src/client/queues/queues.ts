@@ -47,8 +47,7 @@ export class OpenQueue<Value, Key> {
   private readonly name: { readonly group: string; readonly topic: string }
   private readonly partitions: number
   private readonly toOpen: QueueToOpen
-  /** Each call of `work`, and what resolves when it has ended. */
-  private readonly runs = new Map<Run, Promise<void>>()
+  private readonly runs = new Set<Run>()
   private addingCount = 0
   private readonly whenAdded: (() => void)[] = []
 
@@ -126,8 +125,8 @@ export class OpenQueue<Value, Key> {
       worker = new Worker({ group: this.name.group, topic: this.topic, open }, plan, handler)
       return worker.run()
     })
-    const ended = running.catch(() => {})
     const run: Run = {
+      whenEnded: running.catch(() => {}),
       get callCount() {
         return worker?.callCount ?? 0
       },
@@ -137,12 +136,11 @@ export class OpenQueue<Value, Key> {
       stop: () => (ending.abort(), worker?.stop()),
       cancel: () => worker?.cancel(),
     }
-    const stop = (): Promise<void> => (run.stop(), ended)
+    const stop = (): Promise<void> => (run.stop(), run.whenEnded)
     const onAbort = (): void => run.stop()
     const abandon = (): void => (run.stop(), worker?.abandon())
     const forgetSignals = options.endOnSignal === false ? undefined : connection.platform.onStopSignal?.(stop)
-    this.runs.set(run, ended)
-    client.runs.add(run)
+    for (const runs of [this.runs, client.runs]) runs.add(run)
     client.closers.add(stop)
     client.onClosed.add(abandon)
     options.signal?.addEventListener('abort', onAbort)
@@ -220,9 +218,9 @@ export class OpenQueue<Value, Key> {
   close(options: CloseOptions = {}): Promise<void> {
     const { connection } = this.client
     connection.checkOptions('close()', options, { timeoutMs: 1 })
-    const [runs, ends] = [[...this.runs.keys()], [...this.runs.values()]]
+    const runs = [...this.runs]
     const closing = finishCalls(runs, options.timeoutMs).then(async () => {
-      await Promise.all(ends)
+      await Promise.all(runs.map(({ whenEnded }) => whenEnded))
       if (this.addingCount > 0) await new Promise<void>((resolve) => this.whenAdded.push(resolve))
     })
     connection.platform.beforeEnd?.(closing)

@@ -264,8 +264,8 @@ export class Worker<Value, Key> {
     const timer = setTimeout(() => this.settles.abort(), farewellMs)
     try {
       while (this.settling !== undefined || this.runner.hasFinished) {
-        this.settleSoon()
-        await (this.settling ?? delay(1))
+        if (this.settling === undefined) this.beginSettling()
+        await this.settling
       }
       await this.settle(true).catch((error: unknown) => this.fail(error))
     } finally {
