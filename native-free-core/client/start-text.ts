@@ -35,7 +35,14 @@ export function startOfText(text: string, nowMs: number): WrittenStart | undefin
 function timeOf(text: string, nowMs: number): number | undefined {
   const agoMs = millisecondsAgo(text)
   if (agoMs !== undefined) return Math.max(0, nowMs - agoMs)
-  if (!/^\d{4}-\d{2}-\d{2}/.test(text)) return undefined
+  return timeOfDate(text)
+}
+
+/** Parses a date with an optional time. Returns undefined for any other text, and for a day that doesn't exist. */
+export function timeOfDate(text: string): number | undefined {
+  const [date, day] = /^\d{4}-\d{2}-(\d{2})/.exec(text) ?? []
+  // Date.parse takes 30 February for a day in March.
+  if (date === undefined || new Date(date).getUTCDate() !== Number(day)) return undefined
   // A date alone would be read as UTC.
   const timestampMs = Date.parse(text.length === 10 ? `${text}T00:00` : text)
   return timestampMs >= 0 ? timestampMs : undefined
