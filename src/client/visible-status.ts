@@ -1,6 +1,6 @@
 /**
  * Gets the status for a command that also works without it, and leaves no refusal in the audit log.
- * Runs on: main. Touches: the client's connection.
+ * Runs on: main, browsers. Touches: the client's connection.
  */
 import { Api, readDescribeSessionResponse } from '#core/wire/protocol/codecs.generated.js'
 import type { Client } from './client.js'
