@@ -11,6 +11,8 @@ export interface Address {
 }
 
 export const address = signal(readAddress())
+/** Counts the steps through the tab's history, in either direction. */
+export const visits = signal(0)
 
 function readAddress(): Address {
   const path = location.pathname.split('/').filter((part) => part !== '')
@@ -36,6 +38,11 @@ export function hrefOf(path: readonly string[], query: Readonly<Record<string, s
 /** Navigates to another page, and adds a history entry. */
 export function go(href: string): void {
   history.pushState(null, '', href)
+  arrive()
+}
+
+function arrive(): void {
+  visits.value++
   address.value = readAddress()
 }
 
@@ -53,9 +60,7 @@ export function replace(href: string): void {
 
 /** Makes internal links navigate without reloading the page. */
 export function followLinks(): void {
-  addEventListener('popstate', () => {
-    address.value = readAddress()
-  })
+  addEventListener('popstate', arrive)
   addEventListener('click', (event) => {
     const link = event.target instanceof Element ? event.target.closest('a') : null
     const isForBrowser = event.ctrlKey || event.metaKey || event.shiftKey || event.altKey || event.defaultPrevented

@@ -243,9 +243,7 @@ export function Group({ name }: { name: string }) {
     <>
       <Title text={aliasOf(name)} facts={facts}>
         {value !== undefined && value.partitions.length > 0 && mayMove && (
-          <Button onClick={() => showDialog(<ResetGroup name={name} topics={topics} memberCount={memberCount} />)}>
-            Reset position
-          </Button>
+          <Button onClick={() => showDialog(<ResetGroup name={name} topics={topics} />)}>Reset position</Button>
         )}
         {value !== undefined && memberCount === 0 && may('delete', 'group', name) && (
           <Button look="bad" onClick={() => showDialog(<DeleteGroup name={name} />)}>

@@ -6,6 +6,7 @@ import { upTo } from '#core/client/record-total.js'
 import type { PartitionLag } from '#core/wire/protocol/codecs.generated.js'
 import { address, hrefOf, keep } from '../frame/address.js'
 import { List, rowHeight } from '../parts/table.js'
+import { recordPlaceText } from '../topic/place.js'
 import { exactText, none, spanText } from '../words.js'
 
 type Order = (one: PartitionLag, other: PartitionLag) => number
@@ -36,7 +37,7 @@ function cellsOf(one: PartitionLag, member: string | undefined) {
   const { topic, partition, committedOffset, endOffset, lagRecords, lagMs } = one
   const committed = committedOffset < 0 ? none : exactText(committedOffset)
   const end = endOffset < 0 ? none : exactText(endOffset)
-  const from = committedOffset < 0 || lagRecords <= 0 ? {} : { from: `${partition}:${committedOffset}` }
+  const from = committedOffset < 0 || lagRecords <= 0 ? {} : { from: recordPlaceText(partition, committedOffset) }
   return [
     <>
       <a class="name" href={hrefOf(['topics', topic, 'messages'], from)}>

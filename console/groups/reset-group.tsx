@@ -10,23 +10,25 @@ import type { Client } from '#src/client/browser.js'
 import { effectOfMoves } from '#src/client/losses.js'
 import { deadLetterTopicsOf } from '#src/client/processing/dead-letter-reader.js'
 import { client } from '../frame/session.js'
+import { ActionDialog } from '../parts/action-dialog.js'
 import { Command, commandLine } from '../parts/button.js'
-import { closeDialog, Dialog } from '../parts/dialog.js'
-import { Answered, Problem } from '../parts/notice.js'
+import { Answered } from '../parts/notice.js'
 import { quoted } from '../parts/quoted.js'
 import { Table } from '../parts/table.js'
 import { useAnswer } from '../store/answer.js'
-import { groupLag, resetGroup } from '../store/broker.js'
-import { capital, countOf, exactText, recordsText } from '../words.js'
+import { describeGroup, groupLag, resetGroup } from '../store/broker.js'
+import { timeOfText } from '../topic/place.js'
+import { capital, countOf, dateText, exactText, recordsText, utc } from '../words.js'
 
 const places = [
   ['latest', 'the newest record'],
   ['-10m', '10 minutes ago'],
   ['-1h', '1 hour ago'],
   ['earliest', 'the oldest record'],
+  ['time', 'another time'],
 ] as const
 
-type Place = (typeof places)[number][0]
+const refreshMs = 2000
 
 interface Move {
   readonly partition: PartitionLag
@@ -51,16 +53,18 @@ async function partitionsToMove(
   return partitions.filter(({ topic }) => !letters.includes(topic))
 }
 
+/** `place` is `earliest`, `latest` or a time. */
 async function movesTo(
   current: Client,
   partitions: readonly PartitionLag[],
-  place: Place,
+  place: string,
   signal: AbortSignal,
 ): Promise<readonly Move[]> {
   const found = new Map<string, number>()
-  if (place === '-10m' || place === '-1h') {
+  const timestampMs = timeOfText(place, Date.now(), false)
+  if (timestampMs !== undefined) {
     for (const topic of new Set(partitions.map((one) => one.topic))) {
-      for (const { partition, offset } of await current.admin().listOffsets(topic, place, { signal })) {
+      for (const { partition, offset } of await current.admin().listOffsets(topic, { timestampMs }, { signal })) {
         found.set(`${topic} ${partition}`, offset)
       }
     }
@@ -73,10 +77,11 @@ async function movesTo(
   })
 }
 
-async function planOf(current: Client, group: string, only: string, place: Place, signal: AbortSignal) {
+async function planOf(current: Client, group: string, only: string, place: string, signal: AbortSignal) {
   const moves = await movesTo(current, await partitionsToMove(current, group, only, signal), place, signal)
   const places = moves.map(({ partition: { topic, partition }, from, to }) => ({ topic, partition, from, to }))
-  return { moves, ...(await effectOfMoves(current, places, signal)) }
+  const memberCount = (await describeGroup(current, group, signal)).members.length
+  return { moves, memberCount, ...(await effectOfMoves(current, places, signal)) }
 }
 
 function Preview({ plan: { moves, counts, again, skipped } }: { plan: Awaited<ReturnType<typeof planOf>> }) {
@@ -111,54 +116,78 @@ function Preview({ plan: { moves, counts, again, skipped } }: { plan: Awaited<Re
 interface ResetGroupProps {
   readonly name: string
   readonly topics: readonly string[]
-  readonly memberCount: number
 }
 
-export function ResetGroup({ name, topics, memberCount }: ResetGroupProps) {
+export function ResetGroup({ name, topics }: ResetGroupProps) {
   const topic = useSignal('')
-  const place = useSignal<Place>('-10m')
-  const error = useSignal<unknown>(undefined)
-  const chosen = place.value
+  const place = useSignal('-10m')
+  const typed = useSignal('')
+  const isTyped = place.value === 'time'
+  const text = typed.value.trim()
+  const timeMs = timeOfText(text, Date.now(), utc.value)
+  const isPast = timeMs !== undefined && timeMs <= Date.now()
+  // The command line reads a time without a zone as local, and knows no time of day.
+  const time = isPast ? (text.startsWith('-') ? text : new Date(timeMs).toISOString()) : undefined
+  const chosen = isTyped ? time : place.value
   const only = topic.value
-  const asked = useAnswer((current, signal) => planOf(current, name, only, chosen, signal), `${chosen} ${only}`)
+  const asked = useAnswer(
+    async (current, signal) => (chosen === undefined ? undefined : planOf(current, name, only, chosen, signal)),
+    `${chosen} ${only}`,
+    refreshMs,
+  )
   const where = only === '' ? `--to ${chosen}` : `--topic ${quoted(only)} --to ${chosen}`
-  const moves = asked.answer.value.value?.moves
-  const reset = async () => {
-    if (moves === undefined || memberCount > 0) return
-    try {
-      const offsets = moves.map(({ partition: { topicId, partition }, to }) => {
-        return { topicId, partition, offset: to, leaderEpoch: -1, metadata: '' }
-      })
-      await resetGroup(client.value!, name, offsets)
-      closeDialog()
-    } catch (thrown) {
-      error.value = thrown
-    }
+  const { moves = [], memberCount = 0 } = asked.answer.value.value ?? {}
+  const reset = async (signal: AbortSignal) => {
+    const current = client.value!
+    // Records and partitions may have been added since the preview.
+    const now = await movesTo(current, await partitionsToMove(current, name, only, signal), chosen!, signal)
+    const offsets = now.map(({ partition: { topicId, partition }, to }) => {
+      return { topicId, partition, offset: to, leaderEpoch: -1, metadata: '' }
+    })
+    await resetGroup(current, name, offsets, signal)
   }
   return (
-    <Dialog
+    <ActionDialog
       title={`Reset ${aliasOf(name)}`}
-      onSubmit={() => void reset()}
-      action={
-        <button type="submit" class="button main" disabled={moves === undefined || memberCount > 0}>
-          Reset {countOf(moves?.length ?? 0, 'partition')}
-        </button>
-      }
+      action={moves.length === 0 ? 'Reset' : `Reset ${countOf(moves.length, 'partition')}`}
+      isDisabled={chosen === undefined || moves.length === 0 || memberCount > 0}
+      run={reset}
     >
       <div class="fields">
         <label for="place">It goes on from</label>
         <select
           id="place"
           onChange={(event) => {
-            place.value = event.currentTarget.value as Place
+            place.value = event.currentTarget.value
           }}
         >
           {places.map(([value, text]) => (
-            <option key={value} value={value} selected={value === chosen}>
+            <option key={value} value={value} selected={value === place.value}>
               {text}
             </option>
           ))}
         </select>
+        {isTyped && (
+          <>
+            <label for="time">Time</label>
+            <div class="draft">
+              <input
+                id="time"
+                class="code"
+                placeholder="-15m, 09:30, 2026-12-17 09:30"
+                autocomplete="off"
+                aria-describedby="understood"
+                value={typed.value}
+                onInput={(event) => (typed.value = event.currentTarget.value)}
+              />
+              <p id="understood" class={chosen === undefined && text !== '' ? 'bad' : 'faint'}>
+                {timeMs === undefined
+                  ? 'Write -15m, 09:30 or 2026-12-17 09:30.'
+                  : `${dateText(timeMs)} ${utc.value ? 'UTC' : 'local time'}${chosen ? '' : ' is in the future'}`}
+              </p>
+            </div>
+          </>
+        )}
         {topics.length > 1 && (
           <>
             <label for="moved">In</label>
@@ -179,10 +208,14 @@ export function ResetGroup({ name, topics, memberCount }: ResetGroupProps) {
           </>
         )}
       </div>
-      <Answered of={asked} what="The positions" rows={3}>
-        {(value) => <Preview plan={value} />}
-      </Answered>
-      <Command text={commandLine(`group reset-offsets ${quoted(aliasOf(name))} ${where} --dry-run`)} />
+      {chosen !== undefined && (
+        <>
+          <Answered of={asked} what="The positions" rows={3}>
+            {(value) => <Preview plan={value!} />}
+          </Answered>
+          <Command text={commandLine(`group reset-offsets ${quoted(aliasOf(name))} ${where} --dry-run`)} />
+        </>
+      )}
       {memberCount > 0 && (
         <p class="warn">
           {memberCount === 1
@@ -191,7 +224,6 @@ export function ResetGroup({ name, topics, memberCount }: ResetGroupProps) {
           then the group can be moved.
         </p>
       )}
-      <Problem error={error.value} />
-    </Dialog>
+    </ActionDialog>
   )
 }

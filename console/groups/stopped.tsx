@@ -4,9 +4,11 @@
  */
 import type { PartitionLag } from '#core/wire/protocol/codecs.generated.js'
 import { aliasOf } from '#core/base/text/name-alias.js'
+import { hrefOf } from '../frame/address.js'
 import { Command, commandLine } from '../parts/button.js'
 import { quoted } from '../parts/quoted.js'
 import type { StoppedPartition } from '../store/broker.js'
+import { recordPlaceText } from '../topic/place.js'
 import { countOf, exactText } from '../words.js'
 
 /** The remedy is the same for the rest. */
@@ -34,7 +36,7 @@ export function Stopped({ group, stopped, partitions }: StoppedProps) {
         return (
           <div key={`${topic} ${partition}`}>
             <p>
-              <a href={`/topics/${encodeURIComponent(topic)}/messages?from=${partition}:${offset}`}>
+              <a href={hrefOf(['topics', topic, 'messages'], { from: recordPlaceText(partition, offset) })}>
                 {topic} {partition}:{exactText(offset)}
               </a>{' '}
               {reason}

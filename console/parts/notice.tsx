@@ -10,7 +10,7 @@ import { errorTable } from '#core/base/errors/error-table.js'
 import { StreamBusError } from '#src/client/browser.js'
 import type { Answer, Asked } from '../store/answer.js'
 import { nowMs } from '../frame/clock.js'
-import { roughSpanText } from '../words.js'
+import { capital, roughSpanText } from '../words.js'
 import { Button } from './button.js'
 
 export function Notice({ title, text, children }: { title: string; text?: string; children?: ComponentChildren }) {
@@ -84,7 +84,7 @@ export function errorTexts(thrown: unknown): { readonly message: string; readonl
 }
 
 function sentence(text: string): string {
-  const first = text.charAt(0).toUpperCase() + text.slice(1)
+  const first = capital(text)
   return /[.!?]$/.test(first) ? first : `${first}.`
 }
 

@@ -11,7 +11,9 @@ import { go, hrefOf } from '../frame/address.js'
 import { may } from '../frame/session.js'
 import { ActionDialog } from '../parts/action-dialog.js'
 import { Button } from '../parts/button.js'
-import { errorTexts } from '../parts/notice.js'
+import { errorTexts, Problem } from '../parts/notice.js'
+import { useAnswer } from '../store/answer.js'
+import { countOf } from '../words.js'
 import { askRegistry, subjectPath } from './registry.js'
 
 export interface SchemaDraft {
@@ -20,6 +22,8 @@ export interface SchemaDraft {
   readonly references?: readonly Reference[]
   readonly metadata?: unknown
 }
+
+const refreshMs = 1000
 
 /** A subject has the rights of its topic. */
 export const topicOf = (subject: string): string => subject.replace(/-(key|value)$/, '')
@@ -43,6 +47,10 @@ export function RegisterSchema({ subject: given = '', like }: { subject?: string
       throw new StreamBusError('USAGE', 'the subject is empty', { remedy: 'Use TOPIC-value for a topic’s values.' })
     return `${subjectPath(name)}/versions`
   }
+  const refuse = (error: unknown): false => {
+    checked.value = { of: state, messages: [Object.values(errorTexts(error)).join(' ')], isNew: false }
+    return false
+  }
   const check = async (): Promise<void> => {
     const ask = async (): Promise<string[]> =>
       (await askRegistry<{ messages: string[] }>(`/compatibility${pathOf()}?verbose=true`, { method: 'POST', body }))
@@ -52,13 +60,19 @@ export function RegisterSchema({ subject: given = '', like }: { subject?: string
     try {
       checked.value = { of: state, messages: await ask(), isNew: await isNew() }
     } catch (error) {
-      checked.value = { of: state, messages: [Object.values(errorTexts(error)).join(' ')], isNew: false }
+      refuse(error)
     }
   }
-  const register = async (): Promise<void> => {
+  const register = async (signal: AbortSignal): Promise<boolean> => {
     checked.value = { of: '', messages: [], isNew: false }
-    const { version } = await askRegistry<{ version: number }>(pathOf(), { method: 'POST', body })
-    go(hrefOf(['schemas', name], { version: String(version) }))
+    try {
+      const { version } = await askRegistry<{ version: number }>(pathOf(), { method: 'POST', body, signal })
+      go(hrefOf(['schemas', name], { version: String(version) }))
+      return true
+    } catch (error) {
+      // A refusal takes the place of a check's result, so the next check replaces it.
+      return refuse(error)
+    }
   }
   const { messages } = checked.value
   return (
@@ -126,26 +140,25 @@ export function RegisterSchema({ subject: given = '', like }: { subject?: string
   )
 }
 
-export function DeleteSchema({
-  subject,
-  version,
-  isOnly,
-}: {
-  subject: string
-  version: number
-  isOnly: boolean
-}): JSX.Element {
-  const isWhole = useSignal(isOnly)
-  const remove = async (): Promise<void> => {
-    await askRegistry(subjectPath(subject) + (isWhole.value ? '' : `/versions/${version}`), { method: 'DELETE' })
-    go(hrefOf(isWhole.value ? ['schemas'] : ['schemas', subject]))
+export function DeleteSchema({ subject, version }: { subject: string; version: number }): JSX.Element {
+  const path = subjectPath(subject)
+  const { value: versions, error } = useAnswer(
+    (_client, signal) => askRegistry<number[]>(`${path}/versions`, { signal }),
+    path,
+    refreshMs,
+  ).answer.value
+  const isWhole = useSignal(false)
+  const remove = async (signal: AbortSignal): Promise<void> => {
+    await askRegistry(path + (isWhole.value ? '' : `/versions/${version}`), { method: 'DELETE', signal })
+    go(hrefOf(isWhole.value || versions?.length === 1 ? ['schemas'] : ['schemas', subject]))
   }
   return (
     <ActionDialog title={`Delete from ${subject}`} action="Delete" confirm={subject} run={remove}>
       <select aria-label="What to delete" onChange={(event) => (isWhole.value = event.currentTarget.value === 'all')}>
-        {!isOnly && <option>Version {version}</option>}
-        <option value="all">All versions</option>
+        <option>Version {version}</option>
+        <option value="all">The subject{versions && `, with ${countOf(versions.length, 'version')}`}</option>
       </select>
+      <Problem error={error} />
       <p>
         Stored records can still be decoded. A topic with schema.validation refuses new records that name a deleted
         version.

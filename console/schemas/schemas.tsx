@@ -30,6 +30,8 @@ interface Difference {
 }
 
 const refreshMs = 5000
+/** The registry's codes for a subject that it lacks, and for a version that it lacks or can't parse. */
+const [noSubject, noVersion] = [40401, [40402, 42202]]
 
 export function Schemas(): JSX.Element {
   const [, subject] = address.value.path
@@ -108,7 +110,24 @@ function Subject({ subject }: { subject: string }): JSX.Element {
     from: query.get('from') ?? '',
   })
   const asked = useAnswer((_client, signal) => askRegistry<Difference>(path, { signal }), path, refreshMs, true)
-  const { value } = asked.answer.value
+  const { value, error } = asked.answer.value
+  const { registryCode = 0 } = (error ?? {}) as { registryCode?: number }
+  if (registryCode === noSubject || noVersion.includes(registryCode)) {
+    const hasSubject = registryCode !== noSubject
+    return (
+      <>
+        <Title text={subject} />
+        <Notice
+          title={hasSubject ? 'There is no such version' : `There is no subject ${subject}`}
+          text="It may have been deleted, or the link is mistyped."
+        >
+          <a class="button main" href={hrefOf(hasSubject ? ['schemas', subject] : ['schemas'])}>
+            {hasSubject ? 'The latest version' : 'All subjects'}
+          </a>
+        </Notice>
+      </>
+    )
+  }
   const draft = async (): Promise<string | undefined> => {
     const like = await askRegistry<SchemaDraft>(`${subjectPath(subject)}/versions/${value!.version}`, {}).catch(
       () => undefined,
@@ -136,14 +155,7 @@ function Subject({ subject }: { subject: string }): JSX.Element {
           </Button>
         )}
         {value && may('delete', 'topic', topicOf(subject)) && (
-          <Button
-            look="bad"
-            onClick={() =>
-              showDialog(
-                <DeleteSchema subject={subject} version={value.version} isOnly={value.versions.length === 1} />,
-              )
-            }
-          >
+          <Button look="bad" onClick={() => showDialog(<DeleteSchema subject={subject} version={value.version} />)}>
             Delete
           </Button>
         )}

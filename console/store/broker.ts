@@ -200,20 +200,26 @@ export async function stoppedPartitions(
 }
 
 /** Works only while the group has no members. */
-export async function resetGroup(client: Client, group: string, offsets: readonly OffsetToCommit[]): Promise<void> {
+export async function resetGroup(
+  client: Client,
+  group: string,
+  offsets: readonly OffsetToCommit[],
+  signal: AbortSignal,
+): Promise<void> {
   const request = { group, memberId: '', memberEpoch: -1, offsets }
   const write = (writer: ByteWriter) => writeCommitOffsetsRequest(writer, request)
-  const { problems } = await ask(client, Api.CommitOffsets, write, readCommitOffsetsResponse)
+  const { problems } = await ask(client, Api.CommitOffsets, write, readCommitOffsetsResponse, signal)
   const [problem] = problems
   if (problem !== undefined) throw StreamBusError.fromCode(problem.code, problem.message)
 }
 
-export function deleteGroup(client: Client, group: string): Promise<unknown> {
+export function deleteGroup(client: Client, group: string, signal: AbortSignal): Promise<unknown> {
   return ask(
     client,
     Api.DeleteGroup,
     (writer) => writeDeleteGroupRequest(writer, { group }),
     () => {},
+    signal,
   )
 }
 

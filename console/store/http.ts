@@ -13,7 +13,7 @@ export interface HttpOptions {
   readonly signal?: AbortSignal | undefined
 }
 
-/** `path` follows /v1. Rejects with the broker's error. */
+/** `path` follows /v1. Rejects with the broker's error, which has a `registryCode` on the registry's paths. */
 export async function callHttp(
   path: string,
   { method = 'GET', body, signal, ...more }: HttpOptions,
@@ -27,6 +27,6 @@ export async function callHttp(
   const sent = body === undefined ? null : JSON.stringify(body)
   const answer = await fetch(`/v1${path}`, { method, headers, body: sent, signal: signal ?? null })
   if (answer.ok) return answer
-  const { name, message, detail } = await answer.json()
-  throw new StreamBusError(name, message ?? detail, { remedy: '' })
+  const { name, message, detail, error_code: registryCode } = await answer.json()
+  throw Object.assign(new StreamBusError(name, message ?? detail, { remedy: '' }), { registryCode })
 }

@@ -159,12 +159,10 @@ export function About({ topic }: { topic: string }): JSX.Element {
           Show on the map
         </a>
         {value && may('alter', 'topic', topic) && (
-          <Button onClick={() => showDialog(<AddPartitions topic={value} done={described.again} />)}>
-            Add partitions
-          </Button>
+          <Button onClick={() => showDialog(<AddPartitions topic={value} />)}>Add partitions</Button>
         )}
         {value && may('delete', 'topic', topic) && (
-          <Button look="bad" onClick={() => showDialog(<DeleteRecords topic={value} done={described.again} />)}>
+          <Button look="bad" onClick={() => showDialog(<DeleteRecords topic={value} />)}>
             Delete records
           </Button>
         )}

@@ -11,25 +11,25 @@ import { ActionDialog } from '../parts/action-dialog.js'
 import { Problem } from '../parts/notice.js'
 import { useAnswer } from '../store/answer.js'
 import { countOf, exactText, recordsText } from '../words.js'
+import { useBackupCheck } from './backup-warning.js'
 
 interface Props {
   readonly topic: TopicDescription
-  done(): void
 }
 
 const maxListedPartitions = 1000
+const refreshMs = 1000
 
-export function AddPartitions({ topic: { name, partitions }, done }: Props): JSX.Element {
+export function AddPartitions({ topic: { name, partitions } }: Props): JSX.Element {
   const typed = useSignal(String(partitions.length + 1))
-  const add = async (): Promise<void> => {
+  const add = async (signal: AbortSignal): Promise<void> => {
     const total = /^\d{1,9}$/.test(typed.value.trim()) ? Number(typed.value) : 0
     if (total <= partitions.length) {
       throw new StreamBusError('USAGE', `the total is "${typed.value}"`, {
         remedy: `Use a number above ${partitions.length}.`,
       })
     }
-    await client.value!.admin().addPartitions(name, { partitions: total })
-    done()
+    await client.value!.admin().addPartitions(name, { partitions: total }, { signal })
   }
   return (
     <ActionDialog title={`Add partitions to ${name}`} action="Add partitions" run={add}>
@@ -49,7 +49,7 @@ export function AddPartitions({ topic: { name, partitions }, done }: Props): JSX
 }
 
 /** Deletes up to the offsets that it shows, so records that arrive while it is open stay. */
-export function DeleteRecords({ topic, done }: Props): JSX.Element {
+export function DeleteRecords({ topic }: Props): JSX.Element {
   const { name } = topic
   const described = useAnswer((current, signal) => current.admin().describeTopic(name, { signal }), name)
   const { partitions } = described.answer.value.value ?? topic
@@ -70,27 +70,30 @@ export function DeleteRecords({ topic, done }: Props): JSX.Element {
   const counted = useAnswer(
     async (current, signal) => ({ key, count: await current.admin().countRecords(name, { ranges, signal }) }),
     key,
+    refreshMs,
   ).answer.value
   const count = counted.value?.key === key ? counted.value.count : undefined
-  const remove = async (): Promise<void> => {
+  const backup = useBackupCheck(name)
+  const remove = async (signal: AbortSignal): Promise<boolean> => {
+    if (!(await backup.isAsShown())) return false
     for (const [index, { partition, end }] of cuts.entries()) {
       await client
         .value!.admin()
-        .deleteRecords(name, partition, end)
+        .deleteRecords(name, partition, end, { signal })
         .catch((thrown: unknown) => {
           const { name: code, message, remedy } = StreamBusError.from(thrown)
           const before = index === 0 ? '' : `the records of ${countOf(index, 'partition')} were deleted, but then: `
           throw new StreamBusError(code, before + message, { remedy })
         })
     }
-    done()
+    return true
   }
   return (
     <ActionDialog
       title={`Delete records of ${name}`}
       action="Delete for good"
       confirm={name}
-      isDisabled={count === undefined || count.records === 0}
+      isDisabled={count === undefined || count.records === 0 || !backup.isKnown}
       run={remove}
     >
       <div class="fields">
@@ -119,6 +122,7 @@ export function DeleteRecords({ topic, done }: Props): JSX.Element {
           ? `The offset must be a whole number up to ${exactText(one!.highWatermark)}.`
           : count && `This deletes ${recordsText(count)}, even if a group hasn’t read them. Newer ones stay.`}
       </p>
+      {backup.note}
       <Problem error={counted.error} />
     </ActionDialog>
   )

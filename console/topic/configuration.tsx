@@ -5,52 +5,91 @@
 import { useSignal } from '@preact/signals'
 import { type ConfigRow } from '#core/base/config/config-row.js'
 import { topicConfigRows } from '#core/base/config/topic-config.js'
-import { lossOfConfig } from '#src/client/losses.js'
+import { type ConfigLoss, lossOfConfig } from '#src/client/losses.js'
 import { client, may } from '../frame/session.js'
 import { ActionDialog } from '../parts/action-dialog.js'
 import { Button, Command, commandLine } from '../parts/button.js'
 import { Configuration } from '../parts/configuration.js'
 import { showDialog } from '../parts/dialog.js'
+import { checkOnline, useLeaving } from '../parts/leaving.js'
 import { Answered, Problem, Notice } from '../parts/notice.js'
 import { quoted } from '../parts/quoted.js'
 import { settingProblem, settingValue } from '../parts/setting-text.js'
-import { useAnswer } from '../store/answer.js'
+import { refreshAnswers, useAnswer } from '../store/answer.js'
 import { recordsText } from '../words.js'
+import { useBackupCheck } from './backup-warning.js'
 import { DeleteTopic } from './delete-topic.js'
 import { TopicError } from './topic-error.js'
 
 const rows: Readonly<Record<string, ConfigRow>> = topicConfigRows
+const refreshMs = 5000
+const recountMs = 1000
 
 /** Turns "2 d" into "2d", which needs no quotes in a command. */
 const withoutSpace = (value: string) => value.replace(/^(\d+) ([A-Za-z]+)$/, '$1$2')
 
+interface LossProps {
+  readonly topic: string
+  readonly configs: Readonly<Record<string, string>>
+  /** It is shown until the dialog has counted again. */
+  readonly first: ConfigLoss
+  apply(signal: AbortSignal): Promise<void>
+}
+
+function ConfirmLoss({ topic, configs, first, apply }: LossProps) {
+  const { value, error } = useAnswer(
+    async (current) => (await lossOfConfig(current, topic, configs)) ?? { ...first, records: 0, isExact: true },
+    topic,
+    recountMs,
+  ).answer.value
+  const loss = value ?? first
+  const backup = useBackupCheck(topic)
+  return (
+    <ActionDialog
+      title={`Change ${topic}`}
+      action="Save and delete"
+      confirm={topic}
+      isDisabled={!backup.isKnown}
+      run={async (signal) => (await backup.isAsShown()) && apply(signal)}
+    >
+      <p role="status">
+        With <span class="code">{loss.causes}</span>, the broker deletes {recordsText(loss)} of this topic, even if a
+        group hasn’t read them.
+      </p>
+      {backup.note}
+      <Problem error={error} />
+    </ActionDialog>
+  )
+}
+
 export function TopicConfiguration({ topic }: { topic: string }) {
-  const asked = useAnswer((current, signal) => current.admin().describeTopic(topic, { signal, partial: true }), topic)
+  const asked = useAnswer(
+    (current, signal) => current.admin().describeTopic(topic, { signal, partial: true }),
+    topic,
+    refreshMs,
+  )
+  const leaving = useLeaving()
   const changes = useSignal<ReadonlyMap<string, string>>(new Map())
   const error = useSignal<unknown>(undefined)
   const entries = Array.from(changes.value, ([name, text]): [string, string] => [name, settingValue(text, rows[name]!)])
   const wrong = Array.from(changes.value).find(([name, text]) => settingProblem(text, rows[name]!) !== undefined)
-  const apply = async (): Promise<void> => {
-    await client.value!.admin().alterTopicConfig(topic, Object.fromEntries(entries))
+  const wanted = Object.fromEntries(entries)
+  const apply = async (signal: AbortSignal): Promise<void> => {
+    await client.value!.admin().alterTopicConfig(topic, wanted, { signal })
     changes.value = new Map()
-    asked.again()
+    refreshAnswers()
   }
   const save = async (): Promise<string | undefined> => {
     error.value = undefined
     try {
-      const loss = await lossOfConfig(client.value!, topic, Object.fromEntries(entries))
+      checkOnline()
+      const loss = await lossOfConfig(client.value!, topic, wanted)
+      leaving.throwIfAborted()
       if (loss !== undefined) {
-        showDialog(
-          <ActionDialog title={`Change ${topic}`} action="Save and delete" confirm={topic} run={apply}>
-            <p role="status">
-              With <span class="code">{loss.causes}</span>, the broker deletes {recordsText(loss)} of this topic, even
-              if a group hasn’t read them. Only a backup can bring them back.
-            </p>
-          </ActionDialog>,
-        )
+        showDialog(<ConfirmLoss topic={topic} configs={wanted} first={loss} apply={apply} />)
         return undefined
       }
-      await apply()
+      await apply(leaving)
       return 'Saved'
     } catch (thrown) {
       error.value = thrown
@@ -95,7 +134,7 @@ export function TopicConfiguration({ topic }: { topic: string }) {
                     Save
                   </Button>
                   {changes.value.size === 0 ? (
-                    <p class="faint">Changes count at once; nothing restarts.</p>
+                    <p class="faint">Nothing restarts. Retention and compaction apply at the broker’s next check.</p>
                   ) : wrong !== undefined ? (
                     <p class="bad">{wrong[0]} has a value that the broker would refuse.</p>
                   ) : (

@@ -11,6 +11,7 @@ import { Answered } from '../parts/notice.js'
 import { useAnswer } from '../store/answer.js'
 import { usePipeline } from '../store/pipeline.js'
 import { recordsText, sizeText } from '../words.js'
+import { useBackupCheck } from './backup-warning.js'
 
 const maxUsers = 8
 /** Records may arrive while the dialog is open. */
@@ -29,26 +30,30 @@ export function DeleteTopic({ name }: { name: string }) {
   const asked = useAnswer((current, signal) => contentsOf(current, name, signal), name, refreshMs)
   const neighbours = usePipeline('neighbours', `topic:${name}`).answer.value.value?.nodes ?? []
   const users = neighbours.filter(({ kind }) => kind !== 'topic').map((one) => `${one.kind} ${visibleInLine(one.name)}`)
-  const remove = async (): Promise<void> => {
-    await client.value!.admin().deleteTopic(name)
+  const backup = useBackupCheck(name)
+  const remove = async (signal: AbortSignal): Promise<boolean> => {
+    if (!(await backup.isAsShown())) return false
+    await client.value!.admin().deleteTopic(name, { signal })
     go('/topics')
+    return true
   }
   return (
     <ActionDialog
       title={`Delete ${name}`}
       action="Delete for good"
       confirm={name}
-      isDisabled={asked.answer.value.value === undefined}
+      isDisabled={asked.answer.value.value === undefined || !backup.isKnown}
       run={remove}
     >
       <Answered of={asked} what="The topic's records" rows={2}>
         {({ count, sizeBytes }) => (
           <p role="status">
-            This deletes {recordsText(count)} ({sizeText(sizeBytes)}). Only a backup can bring them back. Programs that
-            read or write the topic get errors from then on.
+            This deletes {recordsText(count)} ({sizeText(sizeBytes)}). Programs that read or write the topic get errors
+            from then on.
           </p>
         )}
       </Answered>
+      {backup.note}
       {users.length > 0 && (
         <p class="warn">
           It is used by {users.slice(0, maxUsers).join(', ')}

@@ -3,11 +3,11 @@
  * Runs on: browsers. Touches: the broker.
  */
 import { useSignal } from '@preact/signals'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { client } from '../frame/session.js'
 import { go, hrefOf } from '../frame/address.js'
+import { ActionDialog } from '../parts/action-dialog.js'
 import { Command, commandLine } from '../parts/button.js'
-import { closeDialog, Dialog } from '../parts/dialog.js'
-import { Problem } from '../parts/notice.js'
 
 const keptChoices = [
   ['7d', '7 days'],
@@ -22,37 +22,21 @@ export function NewTopic() {
   const name = useSignal('')
   const partitions = useSignal('10')
   const kept = useSignal<string>('7d')
-  const error = useSignal<unknown>(undefined)
-  const isBusy = useSignal(false)
-  const create = async () => {
-    if (isBusy.value) return
-    isBusy.value = true
-    error.value = undefined
-    try {
-      await client.value!.admin().createTopic({
-        name: name.value,
-        partitions: Number(partitions.value || 1),
-        configs: { 'retention.ms': kept.value },
-      })
-      closeDialog()
-      go(hrefOf(['topics', name.value]))
-    } catch (thrown) {
-      error.value = thrown
+  const count = partitions.value.trim()
+  const isCount = /^[1-9]\d{0,8}$/.test(count)
+  const create = async (signal: AbortSignal) => {
+    if (!isCount) {
+      const remedy = 'Use a whole number of at least 1.'
+      throw new StreamBusError('USAGE', `the number of partitions is “${count}”`, { remedy })
     }
-    isBusy.value = false
+    const topic = { name: name.value, partitions: Number(count), configs: { 'retention.ms': kept.value } }
+    await client.value!.admin().createTopic(topic, { signal })
+    go(hrefOf(['topics', topic.name]))
   }
   const shownName = /^[\w.-]+$/.test(name.value) ? name.value : 'NAME'
-  const command = `topic create ${shownName} --partitions ${partitions.value || 1} --config retention.ms=${kept.value}`
+  const command = `topic create ${shownName} --partitions ${isCount ? count : 'N'} --config retention.ms=${kept.value}`
   return (
-    <Dialog
-      title="New topic"
-      onSubmit={() => void create()}
-      action={
-        <button type="submit" class="button main" disabled={isBusy.value}>
-          Create
-        </button>
-      }
-    >
+    <ActionDialog title="New topic" action="Create" run={create}>
       <div class="fields">
         <label for="new-name">Name</label>
         <input
@@ -70,9 +54,9 @@ export function NewTopic() {
         <label for="new-partitions">Partitions</label>
         <input
           id="new-partitions"
-          type="number"
-          min="1"
-          max="10000"
+          inputMode="numeric"
+          autocomplete="off"
+          aria-invalid={!isCount}
           value={partitions.value}
           onInput={(event) => {
             partitions.value = event.currentTarget.value
@@ -94,7 +78,6 @@ export function NewTopic() {
         <span>As a command</span>
         <Command text={commandLine(command)} />
       </div>
-      <Problem error={error.value} />
-    </Dialog>
+    </ActionDialog>
   )
 }

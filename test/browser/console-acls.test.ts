@@ -30,7 +30,7 @@ describe('the console of a team', () => {
       ['/groups', 'shop.z'],
       ['/groups/shop.z', 'Delete group'],
       ['/settings', 'all on topics that begin with "shop."'],
-      ['/topics/shop.a/configuration', 'Changes count at once'],
+      ['/topics/shop.a/configuration', 'Nothing restarts'],
     ] as const
     for (const [path, text] of pages) {
       await room.page.goto(`http://${stage.server}${path}`)
