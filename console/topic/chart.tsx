@@ -12,6 +12,7 @@ import { Blank, Notice } from '../parts/notice.js'
 import { Canvas } from '../parts/plot.js'
 import { countText, digits, exactText, thin, timeText } from '../words.js'
 import { ChartData, type ChartScale, type Dot, fieldNames, likelyField, scaleOf } from './chart-data.js'
+import { isMissingTopic } from './start-offsets.js'
 import { TopicError } from './topic-error.js'
 
 const spans = [
@@ -214,7 +215,8 @@ export function Chart({ topic }: { topic: string }) {
       }),
     [dots, field],
   )
-  if (error !== undefined && dots === undefined) return <TopicError topics={[topic]} error={error} />
+  if (error !== undefined && (dots === undefined || isMissingTopic(error)))
+    return <TopicError topics={[topic]} error={error} />
   const sorted = values.map(({ value }) => value).sort((a, b) => a - b)
   const at = (share: number) => sorted[Math.min(sorted.length - 1, Math.floor(sorted.length * share))] ?? 0
   const { recordsPerDot } = data

@@ -23,10 +23,10 @@ interface Item {
 const fieldOf = (bytes: Uint8Array): Field => ({ bytes: bytes.slice(0, keptBytes), sizeBytes: bytes.length })
 
 /** The API's token for a place is `kPARTITION.HEX`. */
-const tokenOf = ({ partition, name }: ListPlace): string =>
+export const tokenOf = ({ partition, name }: ListPlace): string =>
   `k${partition}.${Array.from(name, (byte) => byte.toString(16).padStart(2, '0')).join('')}`
 
-function placeOf(token: string): ListPlace {
+export function placeOf(token: string): ListPlace {
   const [partition, hex] = token.slice(1).split('.')
   return {
     partition: Number(partition),

@@ -3,16 +3,19 @@
  * Runs on: browsers. Touches: the broker.
  */
 import { missingText } from '#core/client/missing-partitions.js'
+import { totalOf } from '#core/client/record-total.js'
 import { useSignal } from '@preact/signals'
-import { useEffect, useMemo } from 'preact/hooks'
+import type { Client } from '#src/client/exports.js'
 import { client } from '../frame/session.js'
 import { Command } from '../parts/button.js'
 import { closeDialog, Dialog } from '../parts/dialog.js'
+import { useLeaving } from '../parts/leaving.js'
 import { Problem } from '../parts/notice.js'
-import { countOf, exactText } from '../words.js'
+import { useAnswer } from '../store/answer.js'
+import { capital, countOf, exactText, recordsText } from '../words.js'
 import { exportLines, maxRecords, type Saved } from './export-lines.js'
+import { decodedTopics } from './read-spans.js'
 import type { Reader } from './reader.js'
-import { lengthOf, type Span } from './records.js'
 
 interface ExportDialogProps {
   readonly reader: Reader
@@ -29,61 +32,68 @@ function savedText({ records, isCut, unreadable }: Saved): string {
   return `${what}.${left}`
 }
 
+/** Offsets can lack a record, so the broker counts them. */
+async function contentsOf(current: Client, reader: Reader, topics: readonly string[], signal: AbortSignal) {
+  const spans = await reader.allSpans(signal)
+  const counts = topics.map((topic) => {
+    const ranges = spans
+      .filter((span) => span.topic === topic)
+      .map(({ partition, startOffset, endOffset }) => ({ partition, fromOffset: startOffset, endOffset }))
+    return current.admin().countRecords(topic, { ranges, signal })
+  })
+  return { spans, total: totalOf(await Promise.all(counts)) }
+}
+
 export function ExportDialog({ reader, topics, filter, from, command }: ExportDialogProps) {
-  const leaving = useMemo(() => new AbortController(), [])
-  const spans = useSignal<readonly Span[] | undefined>(undefined)
+  const signal = useLeaving()
+  const contents = useAnswer((current, ended) => contentsOf(current, reader, topics, ended), '').answer.value
+  const { spans, total = { records: 0, isExact: true } } = contents.value ?? {}
   const count = useSignal(0)
   const isBusy = useSignal(false)
   const saved = useSignal<Saved | undefined>(undefined)
   const error = useSignal<unknown>(undefined)
-  const { signal } = leaving
-  const failed = (thrown: unknown) => {
-    if (!signal.aborted) error.value = thrown
-  }
-  useEffect(() => {
-    reader.allSpans(signal).then((all) => {
-      spans.value = all
-    }, failed)
-    return () => leaving.abort()
-  }, [])
   const save = async () => {
     if (saved.value !== undefined) return closeDialog()
-    if (isBusy.value || spans.value === undefined) return
+    if (isBusy.value || spans === undefined) return
     isBusy.value = true
     error.value = undefined
     const progress = (records: number) => {
       count.value = records
     }
     try {
-      saved.value = await exportLines(client.value!, topics.join('+'), spans.value, { filter, signal, progress })
+      saved.value = await exportLines(client.value!, topics.join('+'), spans, { filter, signal, progress })
     } catch (thrown) {
-      failed(thrown)
+      error.value = thrown
     }
     isBusy.value = false
   }
-  const total = lengthOf(spans.value ?? [])
-  const isLarge = total > maxRecords
+  const isLarge = total.records > maxRecords
   const since = from === '' || from === 'latest' ? '' : ` from ${from} on`
-  const all = `${countOf(total, 'record')}${since}`
-  const label = filter === '' ? `Save ${countOf(Math.min(total, maxRecords), 'record')}` : 'Save what matches'
+  const all = `${recordsText(total)}${since}`
+  const isAll = reader.missing.value.length === 0 && total.isExact
+  const label =
+    filter === ''
+      ? `Save ${recordsText({ ...total, records: Math.min(total.records, maxRecords) })}`
+      : 'Save what matches'
   return (
     <Dialog
       title={`Export ${topics.join(' + ')}`}
       onSubmit={() => void save()}
       action={
-        <button type="submit" class="button main" disabled={isBusy.value || total === 0}>
+        <button type="submit" class="button main" disabled={isBusy.value || total.records === 0}>
           {saved.value === undefined ? label : 'Done'}
         </button>
       }
     >
-      {spans.value !== undefined && (
+      {spans !== undefined && (
         <p>
-          {filter === ''
-            ? `${reader.missing.value.length > 0 ? '' : 'All '}${all}`
-            : `Those of ${all} that match ${filter}`}
-          , as lines of JSON.
+          {filter === '' ? capital(isAll ? `all ${all}` : all) : `Those of ${all} that match ${filter}`}, as lines of
+          JSON.
           {isLarge && ` A file has up to ${exactText(maxRecords)}, the newest. This command prints all:`}
         </p>
+      )}
+      {decodedTopics.size > 0 && (
+        <p>They are decoded, as in the list. For a copy that you can produce again, choose Show as stored first.</p>
       )}
       {reader.missing.value.length > 0 && (
         <p class="warn">The file will be incomplete: {missingText(reader.missing.value)}.</p>
@@ -94,7 +104,7 @@ export function ExportDialog({ reader, topics, filter, from, command }: ExportDi
           {saved.value === undefined ? `${countOf(count.value, 'record')} so far` : savedText(saved.value)}
         </p>
       )}
-      <Problem error={error.value} />
+      <Problem error={error.value ?? contents.error} />
     </Dialog>
   )
 }

@@ -2,34 +2,21 @@
  * Saves the records of a list, loaded or not, as lines of JSON, as `streambus consume --json` prints them.
  * Runs on: browsers. Touches: the broker.
  */
+import { encodeBase64 } from '#core/base/bytes/base64.js'
 import type { Client } from '#src/client/exports.js'
-import { isCut, textOf } from './field-text.js'
-import { readMatches } from './read-spans.js'
-import type { Field, ShownRecord, Span } from './records.js'
+import { textOf } from './field-text.js'
+import { readMatches, readRecord } from './read-spans.js'
+import { type Field, isShortened, type ShownRecord, type Span } from './records.js'
 import { SearchPace } from './search.js'
-
-function base64Of(bytes: Uint8Array): string {
-  const characters = Array.from(bytes, (byte) => String.fromCharCode(byte))
-  return btoa(characters.join(''))
-}
 
 function fieldsOf(name: string, encodingName: string, field: Field | null): Record<string, unknown> {
   if (field === null) return { [name]: null }
   const text = textOf(field)
-  return text === undefined ? { [name]: base64Of(field.bytes), [encodingName]: 'base64' } : { [name]: text }
+  return text === undefined ? { [name]: encodeBase64(field.bytes), [encodingName]: 'base64' } : { [name]: text }
 }
 
-async function wholeValue(client: Client, { topic, partition, offset, value }: ShownRecord): Promise<Field | null> {
-  if (value === null || !isCut(value)) return value
-  for await (const found of client.consumer({ topic, partitions: [partition], from: offset }).records()) {
-    const bytes = found.value ?? new Uint8Array()
-    return { bytes, sizeBytes: bytes.length }
-  }
-  return value
-}
-
-async function jsonOf(client: Client, record: ShownRecord): Promise<string> {
-  const { topic, partition, offset, timestampMs: timestamp, key, headers } = record
+function jsonOf(record: ShownRecord): string {
+  const { topic, partition, offset, timestampMs: timestamp, key, value, headers } = record
   return JSON.stringify({
     topic,
     partition,
@@ -37,8 +24,8 @@ async function jsonOf(client: Client, record: ShownRecord): Promise<string> {
     timestamp,
     ...fieldsOf('key', 'keyEncoding', key),
     encoding: 'text',
-    ...fieldsOf('value', 'encoding', await wholeValue(client, record)),
-    headers: headers.map(({ name, value }) => ({ name, ...fieldsOf('value', 'encoding', value) })),
+    ...fieldsOf('value', 'encoding', value),
+    headers: headers.map((header) => ({ name: header.name, ...fieldsOf('value', 'encoding', header.value) })),
   })
 }
 
@@ -83,7 +70,6 @@ export async function exportLines(
     const startMs = performance.now()
     const lines = await readMatches(client, part, {
       filter: filter === '' ? undefined : filter,
-      isStored: true,
       signal,
     })
     pace.took(performance.now() - startMs, lines.length)
@@ -98,7 +84,12 @@ export async function exportLines(
         unreadable += line.count
         continue
       }
-      const text = `${await jsonOf(client, line)}\n`
+      const whole = isShortened(line) ? await readRecord(client, line, { isWhole: true, signal }) : line
+      if (whole === undefined) {
+        unreadable++
+        continue
+      }
+      const text = `${jsonOf(whole)}\n`
       texts.push(text)
       characters += text.length
       records++
@@ -113,7 +104,7 @@ export async function exportLines(
   return { records, isCut: isCut || rest.length > 0, unreadable }
 }
 
-function save(name: string, file: Blob): void {
+export function save(name: string, file: Blob): void {
   const link = document.createElement('a')
   link.download = name
   link.href = URL.createObjectURL(file)

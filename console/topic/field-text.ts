@@ -13,7 +13,9 @@ const maxHexBytes = 4096
 export function textOf({ bytes, sizeBytes }: Field): string | undefined {
   try {
     // Decode a truncated value as a stream, because it may end inside a character.
-    return new TextDecoder('utf-8', { fatal: true }).decode(bytes, { stream: bytes.length < sizeBytes })
+    return new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(bytes, {
+      stream: bytes.length < sizeBytes,
+    })
   } catch {
     return undefined
   }
@@ -23,7 +25,7 @@ export function isCut({ bytes, sizeBytes }: Field): boolean {
   return bytes.length < sizeBytes
 }
 
-function hexOf(bytes: Uint8Array, separator: string): string {
+export function hexOf(bytes: Uint8Array, separator: string): string {
   return Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0')).join(separator)
 }
 

@@ -9,7 +9,7 @@ import { RecordBatchView, RecordReader } from '#core/storage/log/record-batch.js
 import type { StreamState } from '#core/coordinators/streams/stream-state.js'
 import type { Client, TopicDescription } from '#src/client/exports.js'
 import { listKeys } from '../store/broker.js'
-import { decodedKeyRows } from './decoded-keys.js'
+import { decodedKeyRows, tokenOf } from './decoded-keys.js'
 import { decodedTopics } from './read-spans.js'
 import { type ShownRecord, shownRecord } from './records.js'
 
@@ -47,7 +47,7 @@ export async function keyRows(client: Client, wanted: Wanted, signal: AbortSigna
     const reader = new RecordReader().over(new RecordBatchView(record.batch))
     reader.next()
     const stream = hasStreams ? liveStreamOf(record, Date.now()) : undefined
-    return { id: `${partition} ${name}`, record: shownRecord(topic.name, partition, reader), stream }
+    return { id: tokenOf({ partition, name }), record: shownRecord(topic.name, partition, reader), stream }
   })
   return { rows: hasStreams ? rows.filter(({ stream }) => stream !== undefined) : rows, next }
 }

@@ -2,17 +2,17 @@
  * The table of a topic's keys, a page at a time. The visible page is refreshed every second.
  * Runs on: browsers. Touches: the broker.
  */
-import { useSignal } from '@preact/signals'
-import type { ListPlace } from '#core/frontend/keys/topic-keys.js'
+import { useMemo } from 'preact/hooks'
 import { mediaTypeOf, isJsonType, type StreamState } from '#core/coordinators/streams/stream-state.js'
 import type { TopicDescription } from '#src/client/exports.js'
-import { go, hrefOf } from '../frame/address.js'
+import { address, go, hrefOf, keep } from '../frame/address.js'
 import { isStill, nowMs } from '../frame/clock.js'
 import { Button } from '../parts/button.js'
 import { Answered, Notice, Problem } from '../parts/notice.js'
 import { List } from '../parts/table.js'
 import { useAnswer } from '../store/answer.js'
 import { countOf, dayText, isSameDay, sizeText, timeText } from '../words.js'
+import { placeOf, tokenOf } from './decoded-keys.js'
 import { lineOf } from './field-text.js'
 import { type KeyRow, keyRows } from './key-rows.js'
 import { decodedTopics } from './read-spans.js'
@@ -46,14 +46,14 @@ function cellsOf({ record, stream }: KeyRow) {
 }
 
 function Rows({ rows, listKey }: { rows: readonly KeyRow[]; listKey: string }) {
-  const chosenId = useSignal<string | undefined>(undefined)
-  const chosen = rows.find(({ id }) => id === chosenId.value)
+  const chosenId = address.value.query.get('key')
+  const chosen = rows.find(({ id }) => id === chosenId)
   const heads = [...(rows[0]!.stream ? ['Stream', 'State'] : ['Key', 'Latest value']), 'Size', 'Written', 'Record']
   const search = (filter: string) => go(hrefOf(['topics', rows[0]!.record.topic, 'messages'], { filter }))
   const choose = (row?: KeyRow) => {
     // A stream's last record says little, so show all of its records under Messages.
     if (row?.stream) search(`key == ${JSON.stringify(new TextDecoder().decode(row.record.key?.bytes))}`)
-    else chosenId.value = row?.id
+    else keep('key', row?.id ?? '')
   }
   return (
     <div class={`split ${chosen ? 'open' : ''}`} onKeyDown={({ key }) => key === 'Escape' && choose()}>
@@ -83,15 +83,20 @@ function Rows({ rows, listKey }: { rows: readonly KeyRow[]; listKey: string }) {
 }
 
 export function KeyTable({ topic, prefix }: { topic: TopicDescription; prefix: string }) {
-  const paging = useSignal({ prefix, starts: [] as ListPlace[] })
-  const starts = paging.value.prefix === prefix ? paging.value.starts : []
-  const turnTo = (places: ListPlace[]) => {
-    paging.value = { prefix, starts: places }
+  const { query } = address.value
+  const after = /^k\d{1,9}\.[\da-f]*$/.exec(query.get('after') ?? '')?.[0] ?? ''
+  const page = after === '' ? 1 : Math.max(2, Math.floor(Number(query.get('page'))) || 0)
+  /** Where the pages begin that the user has seen. */
+  const starts = useMemo(() => new Map([[1, '']]), [prefix]).set(page, after)
+  const turnTo = (number: number, token = starts.get(number)!) => {
+    keep('key', '')
+    keep('page', number === 1 ? '' : `${number}`)
+    keep('after', token)
   }
-  const listKey = `${starts.length} ${prefix}`
-  const wanted = { topic, prefix, from: starts.at(-1) }
+  const listKey = `${after} ${prefix}`
+  const wanted = { topic, prefix, from: after === '' ? undefined : placeOf(after) }
   const asked = useAnswer(
-    async (client, signal) => ({ ...(await keyRows(client, wanted, signal)), starts }),
+    async (client, signal) => ({ ...(await keyRows(client, wanted, signal)), page }),
     listKey,
     decodedTopics.size > 0 ? decodedRefreshMs : refreshMs,
     true,
@@ -105,23 +110,27 @@ export function KeyTable({ topic, prefix }: { topic: TopicDescription; prefix: s
   }
   return (
     <Answered of={asked} what={`The ${noun}s`}>
-      {({ rows, next, starts: shown }) => {
-        const isAll = next === undefined && shown.length === 0
+      {({ rows, next, page: shown }) => {
+        const isAll = next === undefined && shown === 1
         if (isAll && rows.length === 0) {
           const title = prefix === '' ? `No ${noun}s yet` : `No ${noun} starts with “${prefix}”`
           return <Notice title={title} text={`New ${noun}s appear here as they are written.`} />
         }
-        const count = countOf(rows.length, noun) + (isAll ? '' : ` on page ${shown.length + 1}`)
+        const count = countOf(rows.length, noun) + (isAll ? '' : ` on page ${shown}`)
         return (
           <>
             <div class="progress">
               {error ? <Problem error={error} /> : <p>{`${isStill.value ? 'Paused' : 'Live'}: ${count}`}</p>}
               {!isAll && (
                 <>
-                  <Button look="small" disabled={shown.length === 0} onClick={() => turnTo(shown.slice(0, -1))}>
-                    Previous
+                  <Button
+                    look="small"
+                    disabled={shown === 1}
+                    onClick={() => turnTo(starts.has(shown - 1) ? shown - 1 : 1)}
+                  >
+                    {shown === 1 || starts.has(shown - 1) ? 'Previous' : 'First'}
                   </Button>
-                  <Button look="small" disabled={next === undefined} onClick={() => turnTo([...shown, next!])}>
+                  <Button look="small" disabled={next === undefined} onClick={() => turnTo(shown + 1, tokenOf(next!))}>
                     Next
                   </Button>
                 </>

@@ -4,9 +4,10 @@
  */
 import { useSignal } from '@preact/signals'
 import { keyIndexModeOf } from '#core/base/config/topic-config.js'
-import { address, keep } from '../frame/address.js'
+import { address, hrefOf, replace } from '../frame/address.js'
 import { client, may } from '../frame/session.js'
 import { Button, Command, commandLine } from '../parts/button.js'
+import { checkOnline } from '../parts/leaving.js'
 import { Answered, Notice, Problem } from '../parts/notice.js'
 import { useAnswer } from '../store/answer.js'
 import { KeyTable } from './key-table.js'
@@ -20,14 +21,17 @@ function NoIndex({ topic, done }: { topic: string; done(): void }) {
   const onProgress = (text: string): void => {
     progress.value = text
   }
-  const turnOn = () =>
-    client
-      .value!.admin()
-      .alterTopicConfig(topic, { 'key.index': 'latest' }, { onProgress })
-      .then(done, (thrown) => {
-        error.value = thrown
-      })
-      .finally(() => onProgress(''))
+  const turnOn = async () => {
+    error.value = undefined
+    try {
+      checkOnline()
+      await client.value!.admin().alterTopicConfig(topic, { 'key.index': 'latest' }, { onProgress })
+      done()
+    } catch (thrown) {
+      error.value = thrown
+    }
+    onProgress('')
+  }
   const text =
     'With an index, you can look up the latest value of any key: here, over HTTP and in the client. The broker ' +
     'builds it in the background, from the records that the topic already has. Unless the topic has a retention ' +
@@ -70,7 +74,14 @@ export function Keys({ topic }: { topic: string }) {
                 spellcheck={false}
                 maxLength={256}
                 value={prefix}
-                onInput={(event) => keep('prefix', event.currentTarget.value)}
+                onInput={(event) =>
+                  replace(
+                    hrefOf(address.peek().path, {
+                      prefix: event.currentTarget.value,
+                      stored: address.peek().query.get('stored') ?? '',
+                    }),
+                  )
+                }
               />
             </div>
             <KeyTable key={description.topicId} topic={description} prefix={prefix} />

@@ -17,10 +17,11 @@ import { countOf, countText, exactText, rateText, roughSpanText, timeText, utc }
 import { withCondition } from './condition.js'
 import { ExportDialog } from './export-dialog.js'
 import { RecordList } from './record-list.js'
-import { consumeOptions, startPlaceOf } from './place.js'
+import { consumeOptions, otherReadingOf, recordPlaceText, startPlaceOf } from './place.js'
 import { Reader } from './reader.js'
 import { RecordPane } from './record-pane.js'
 import type { ShownRecord } from './records.js'
+import { isMissingTopic } from './start-offsets.js'
 import { TopicError } from './topic-error.js'
 import { Waiting } from './waiting.js'
 import { decodedTopics } from './read-spans.js'
@@ -28,6 +29,12 @@ import { decodedTopics } from './read-spans.js'
 /** A search starts this long after the last keystroke. */
 const typingMs = 600
 const maxTopics = 8
+
+/** Asks for another list, which closes the open record. */
+function show(name: 'filter' | 'from', value: string): void {
+  keep('record', '')
+  keep(name, value)
+}
 
 /** Runs an empty search, so that the broker starts its filter thread while the user types. That takes 0.1 s. */
 async function prepareSearch(topic: string): Promise<void> {
@@ -47,7 +54,7 @@ function FilterField({ topic, text, error }: { topic: string; text: string; erro
   }, [text])
   useEffect(() => {
     if (typed.value === text) return undefined
-    const typing = setTimeout(() => keep('filter', typed.value), typingMs)
+    const typing = setTimeout(() => show('filter', typed.value), typingMs)
     return () => clearTimeout(typing)
   }, [typed.value])
   return (
@@ -67,7 +74,7 @@ function FilterField({ topic, text, error }: { topic: string; text: string; erro
         typed.value = event.currentTarget.value
       }}
       onKeyDown={(event) => {
-        if (event.key === 'Enter') keep('filter', event.currentTarget.value)
+        if (event.key === 'Enter') show('filter', event.currentTarget.value)
       }}
     />
   )
@@ -107,11 +114,13 @@ function liveText(reader: Reader, isReading: boolean, leaderless: number): strin
   if (isStill.value) return `Paused.${waiting}`
   if (isReading) return `Stands still while you read.${waiting}`
   if (leaderless > 0) return `Live, except for ${countOf(leaderless, 'partition')} without a leader`
+  if (reader.outdated.value !== '') return 'Live'
   if (sampled.value === undefined) return 'Live. Every record is shown'
   return `Live. ${sampled.value.shown} of ${rateText(sampled.value.perS)} are shown`
 }
 
-function SearchText({ reader }: { reader: Reader }) {
+/** `since` is empty, or says which position limits the search. */
+function SearchText({ reader, since }: { reader: Reader; since: string }) {
   const state = reader.search.value
   if (state === undefined) return null
   const { scanned, total, found, isRunning, leftMs } = state
@@ -121,7 +130,7 @@ function SearchText({ reader }: { reader: Reader }) {
   return (
     <>
       <p role="status">
-        {isRunning || isWhole ? 'Scanned' : 'Stopped after'} {of}, {exactText(found)} found{left}
+        {isRunning || isWhole ? 'Scanned' : 'Stopped after'} {of + since}, {exactText(found)} found{left}
         {!isRunning && !isWhole && !reader.canSearchOn() && '. The list is full: a narrower filter finds older ones'}
       </p>
       {isRunning && <progress max={total} value={scanned} aria-label="Scanned" />}
@@ -139,12 +148,22 @@ function SearchText({ reader }: { reader: Reader }) {
   )
 }
 
-function NoRecords({ reader, topics, filter }: { reader: Reader; topics: readonly string[]; filter: string }) {
+interface NoRecordsProps {
+  readonly reader: Reader
+  readonly topics: readonly string[]
+  readonly filter: string
+  readonly since: string
+}
+
+function NoRecords({ reader, topics, filter, since }: NoRecordsProps) {
   if (reader.isFiltered) {
     if (reader.search.value?.isRunning) return <Blank />
     return (
-      <Notice title="Nothing found" text={`No record matches ${filter}. New ones that do appear here by themselves.`}>
-        <Button onClick={() => keep('filter', '')}>Show all records</Button>
+      <Notice
+        title="Nothing found"
+        text={`No record${since} matches ${filter}. New ones that do appear here by themselves.`}
+      >
+        <Button onClick={() => show('filter', '')}>Show all records</Button>
       </Notice>
     )
   }
@@ -164,10 +183,10 @@ function NoRecords({ reader, topics, filter }: { reader: Reader; topics: readonl
   )
 }
 
-function commandOf(topics: readonly string[], filter: string, from: string, more = ''): string {
+function commandOf(reader: Reader, topics: readonly string[], filter: string, from: string, more = ''): string {
   let options = filter === '' ? '--last 100' : '--from earliest'
   try {
-    const place = startPlaceOf(from, Date.now(), utc.peek())
+    const place = startPlaceOf(from, Date.now(), utc.peek(), reader.partitionCount)
     if (from !== '') options = consumeOptions(place)
   } catch {
     // The page already reports an invalid `from`.
@@ -175,9 +194,7 @@ function commandOf(topics: readonly string[], filter: string, from: string, more
   const filtered = filter === '' ? '' : ` --filter ${quoted(filter)}`
   const rest = `${options}${filtered}${more === '' ? '' : ` ${more}`}`
   return topics
-    .map((topic) =>
-      commandLine(`consume ${topic} ${rest}${more === '' && decodedTopics.has(topic) ? ' --decode' : ''}`),
-    )
+    .map((topic) => commandLine(`consume ${topic} ${rest}${decodedTopics.has(topic) ? ' --decode' : ''}`))
     .join('\n')
 }
 
@@ -203,16 +220,22 @@ export function Messages({ topics, leaderless }: { topics: readonly string[]; le
   const { query } = address.value
   const current = client.value!
   const restarts = useSignal(0)
+  // The list stays while it changes the open record itself, but not when a link or Back does.
+  const opened = useRef({ record: query.get('record'), visits: 0 }).current
+  if (opened.record !== query.get('record')) {
+    opened.record = query.get('record')
+    opened.visits++
+  }
   const wanted = {
     names: topics.join('+'),
     filter: query.get('filter')?.trim() ?? '',
     from: query.get('from')?.trim() ?? '',
-    restart: restarts.value,
+    restart: restarts.value + opened.visits,
   }
   const { names, filter, from, restart } = useShown(wanted)
   const isPostponed = wanted.filter !== filter || wanted.from !== from || wanted.restart !== restart
   const reader = useMemo(
-    () => new Reader(current, { topics, filter, from, isUtc: utc.peek() }),
+    () => new Reader(current, { topics, filter, from, record: opened.record ?? '', isUtc: utc.peek() }),
     [current, names, filter, from, restart],
   )
   const chosen = useSignal<ShownRecord | undefined>(undefined)
@@ -227,26 +250,38 @@ export function Messages({ topics, leaderless }: { topics: readonly string[]; le
   }, [reader])
   void reader.changes.value
 
+  const choose = (record: ShownRecord | undefined) => {
+    chosen.value = record
+    const topic = topics.length > 1 ? `:${record?.topic}` : ''
+    const closed = reader.place.kind === 'record' && !reader.isFiltered ? 'none' : ''
+    keep('record', record === undefined ? closed : recordPlaceText(record.partition, record.offset) + topic)
+    opened.record = address.peek().query.get('record')
+  }
   const isReading = isAway.value || chosen.value !== undefined
   const error = reader.error.value
   const isWrongFilter = error?.name === 'INVALID_FILTER'
   const wrong = error ?? reader.misplaced.value
   const toNewest = () => {
-    chosen.value = undefined
+    choose(undefined)
     if (reader.isLive.peek() && !reader.isJump) {
       toEnd.value++
       return
     }
-    keep('from', '')
+    show('from', '')
     restarts.value++
   }
   const missing = reader.missing.value
-  const isOutdated = reader.isOutdated.value
-  const mayReload = isOutdated && !isReading && !isStill.value && !reader.isFiltered
+  const outdated = reader.outdated.value
+  const isGone = isMissingTopic(error)
+  const mayReload = outdated !== '' && (isGone || (!isReading && !isStill.value && !reader.isFiltered))
+  const isLimited = reader.isFiltered && (from === 'latest' || ['time', 'record'].includes(reader.place.kind))
+  const since = isLimited ? ` from ${from} on` : ''
+  const isTime = reader.place.kind === 'time'
+  const other = isTime || reader.misplaced.value ? otherReadingOf(from, reader.partitionCount) : undefined
   useEffect(() => {
     if (mayReload) restarts.value++
   }, [mayReload])
-  if (error !== undefined && !isWrongFilter && reader.lines.length === 0) {
+  if (error !== undefined && !isWrongFilter && (reader.lines.length === 0 || isGone)) {
     return <TopicError topics={topics} error={error} />
   }
   return (
@@ -262,7 +297,7 @@ export function Messages({ topics, leaderless }: { topics: readonly string[]; le
           autocomplete="off"
           spellcheck={false}
           defaultValue={wanted.from}
-          onChange={(event) => keep('from', event.currentTarget.value.trim())}
+          onChange={(event) => show('from', event.currentTarget.value.trim())}
         />
         <MoreTopics topics={topics} problem={problem} />
       </div>
@@ -274,9 +309,19 @@ export function Messages({ topics, leaderless }: { topics: readonly string[]; le
         ) : isPostponed ? (
           <p role="status">Offline. The list changes as soon as the broker answers again</p>
         ) : reader.isFiltered ? (
-          <SearchText reader={reader} />
+          <SearchText reader={reader} since={since} />
         ) : (
           <p>{liveText(reader, isReading, leaderless)}</p>
+        )}
+        {isLimited && (
+          <Button look="small" onClick={() => show('from', '')}>
+            Search all records
+          </Button>
+        )}
+        {other !== undefined && (
+          <Button look="small" onClick={() => show('from', other)}>
+            Go to the {isTime ? 'record' : 'time'} {from} instead
+          </Button>
         )}
         {isReading && error === undefined && !isStill.value && (
           <Button look="small" onClick={toNewest}>
@@ -292,25 +337,23 @@ export function Messages({ topics, leaderless }: { topics: readonly string[]; le
           <Button
             look="small"
             onClick={() => {
-              const command = commandOf(topics, filter, from === '' ? 'earliest' : from, '--json')
+              const command = commandOf(reader, topics, filter, from === '' ? 'earliest' : from, '--json')
               showDialog(<ExportDialog {...{ reader, topics, filter, from, command }} />)
             }}
           >
             Export
           </Button>
-          <Button look="small" onClick={() => copyText(commandOf(topics, wanted.filter, wanted.from))}>
+          <Button look="small" onClick={() => copyText(commandOf(reader, topics, wanted.filter, wanted.from))}>
             Copy as command
           </Button>
         </span>
       </div>
-      {missing.length > 0 && (
+      {(missing.length > 0 || outdated !== '') && (
         <div class="progress">
           <p class="warn" role="status">
-            {isOutdated
-              ? 'This list is incomplete. A partition that it lacks is back.'
-              : `This list is incomplete: ${missingText(missing)}.`}
+            {outdated || `This list is incomplete: ${missingText(missing)}.`}
           </p>
-          {isOutdated && (
+          {outdated !== '' && (
             <Button look="small" onClick={() => restarts.value++}>
               Load again
             </Button>
@@ -320,7 +363,7 @@ export function Messages({ topics, leaderless }: { topics: readonly string[]; le
       {reader.lines.length === 0 ? (
         isWrongFilter ? null : reader.isReady.value ? (
           <Waiting reader={reader}>
-            <NoRecords reader={reader} topics={topics} filter={filter} />
+            <NoRecords reader={reader} topics={topics} filter={filter} since={since} />
           </Waiting>
         ) : (
           <Blank />
@@ -332,16 +375,15 @@ export function Messages({ topics, leaderless }: { topics: readonly string[]; le
             reader={reader}
             hasTopics={topics.length > 1}
             chosen={chosen}
+            choose={choose}
             isAway={isAway}
             toEnd={toEnd}
           />
           {chosen.value !== undefined && (
             <RecordPane
               record={chosen.value}
-              close={() => {
-                chosen.value = undefined
-              }}
-              add={(condition) => keep('filter', withCondition(wanted.filter, condition))}
+              close={() => choose(undefined)}
+              add={(condition) => show('filter', withCondition(wanted.filter, condition))}
             />
           )}
         </div>

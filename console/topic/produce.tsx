@@ -4,26 +4,28 @@
  */
 import { useSignal } from '@preact/signals'
 import { useEffect, useMemo, useRef } from 'preact/hooks'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { kafkaLetterPrefix } from '#core/wire/protocol/dead-letter-headers.js'
-import { decodedHeaders } from '#core/wire/schemas/framing.js'
 import type { Client, Producer } from '#src/client/exports.js'
 import { againHeader, deadLetterPrefix } from '#src/client/processing/dead-letters.js'
 import { address, hrefOf } from '../frame/address.js'
 import { client } from '../frame/session.js'
-import { Command, commandLine } from '../parts/button.js'
+import { Button, Command, commandLine } from '../parts/button.js'
+import { checkOnline, useLeaving } from '../parts/leaving.js'
 import { Answered, Problem } from '../parts/notice.js'
 import { quoted } from '../parts/quoted.js'
 import type { SubjectSummary } from '../schemas/subject-list.js'
 import { useAnswer } from '../store/answer.js'
 import { latencyText, timeText } from '../words.js'
-import { encoded, EncodingChoice, subjectsToEncode, useEncoding } from './encoding.js'
-import { isCut, textOf } from './field-text.js'
-import { checkHeaders, headersOf } from './headers.js'
+import { bytesOf, draftOf } from './draft.js'
+import { DraftField, type HeaderDraft, HeaderFields } from './draft-field.js'
+import { encoded, type Encoding, EncodingChoice, type Original, subjectsToEncode, useEncoding } from './encoding.js'
+import { textOf } from './field-text.js'
 import { indented, partsOf } from './json-text.js'
-import { recordPlaceText, startPlaceOf } from './place.js'
-import { decodedTopics, readSpans } from './read-spans.js'
+import { recordPlaceOf, recordPlaceText } from './place.js'
+import { decodedTopics, readRecord, readSpans } from './read-spans.js'
 import type { ShownRecord, Span } from './records.js'
-import { wholeTopics } from './start-offsets.js'
+import { recordAt, wholeTopics } from './start-offsets.js'
 import { TopicError } from './topic-error.js'
 
 const maxPartitions = 1000
@@ -33,39 +35,33 @@ const maxCommandCharacters = 300
 
 interface Start {
   readonly partitionCount: number
-  readonly like: ShownRecord | undefined
+  readonly original: Original | undefined
   readonly subjects: readonly SubjectSummary[]
 }
 
 async function startOf(current: Client, topic: string, like: string, signal: AbortSignal): Promise<Start> {
   const { whole, missing } = await wholeTopics(current, [topic], signal)
-  const place = like === '' ? undefined : startPlaceOf(like, Date.now(), false)
-  const spans = place?.kind === 'record' ? spansAt(whole, place.partition, place.offset) : whole
-  const filled = spans.filter(({ startOffset, endOffset }) => startOffset < endOffset)
   // A user who may only write gets an empty form.
-  const read = filled.length === 0 ? undefined : await readSpans(current, filled, 1, 'newest', signal).catch(() => {})
-  const found = read?.lines.find((line) => line.kind === 'record')
+  const original = await originalOf(current, whole, like, signal).catch(() => undefined)
   const subjects = decodedTopics.has(topic) ? await subjectsToEncode(topic, signal) : []
-  return { partitionCount: whole.length + missing.length, like: found, subjects }
+  return { partitionCount: whole.length + missing.length, original, subjects }
 }
 
-function spansAt(whole: readonly Span[], partition: number, offset: number): Span[] {
-  return whole
-    .filter((span) => span.partition === partition && offset >= span.startOffset && offset < span.endOffset)
-    .map((span) => ({ ...span, startOffset: offset, endOffset: offset + 1 }))
-}
-
-/** Returns JSON indented and other text unchanged, or an empty string for a binary or truncated value. */
-function editableText(record: ShownRecord | undefined): string {
-  const value = record?.value ?? null
-  if (value === null || isCut(value)) return ''
-  const text = textOf(value) ?? ''
-  const parts = partsOf(text)
-  return parts === undefined
-    ? text
-    : indented(parts)
-        .map((part) => part.text)
-        .join('')
+async function originalOf(
+  current: Client,
+  whole: readonly Span[],
+  like: string,
+  signal: AbortSignal,
+): Promise<Original | undefined> {
+  const filled = whole.filter(({ startOffset, endOffset }) => startOffset < endOffset)
+  const isChosen = like !== ''
+  const place = isChosen
+    ? recordPlaceOf(like)
+    : (await readSpans(current, filled, 1, 'newest', signal)).lines.find((line) => line.kind === 'record')
+  if (place === undefined) return undefined
+  const stored = await recordAt(current, filled, place, { isWhole: true, isStored: true, signal })
+  const decoded = decodedTopics.has(stored.topic) && (await readRecord(current, stored, { isWhole: true, signal }))
+  return { stored, decoded: decoded || stored, isChosen }
 }
 
 function letterFact(record: ShownRecord | undefined, name: string, prefix = deadLetterPrefix): string {
@@ -96,14 +92,24 @@ function QueueLetterNote({ letter }: { letter: ShownRecord | undefined }) {
   )
 }
 
-function headersText(record: ShownRecord | undefined): string {
-  // Decoding has added these, and the stored record lacks them.
-  const stored = record?.headers.filter(({ name }) => name !== decodedHeaders.key && name !== decodedHeaders.value)
-  const known = stored?.map(({ name, value }) => `${name}=${(value && textOf(value)) ?? ''}`)
+function firstHeaders(record: ShownRecord | undefined): HeaderDraft[] {
+  if (record === undefined) return [{ name: 'source', format: 'text', text: 'console' }]
+  const headers = record.headers.map(({ name, value }) => ({ name, ...draftOf(value, 'line') }))
   const group = failedGroupOf(record)
+  if (group === '' || headers.some(({ name }) => name === againHeader)) return headers
   // Without this header, a copy of a dead letter is just another dead letter.
-  if (group !== '' && !record?.headers.some(({ name }) => name === againHeader)) known?.push(`${againHeader}=${group}`)
-  return known === undefined || known.length === 0 ? 'source=console' : known.join(', ')
+  return [...headers, { name: againHeader, format: 'text', text: group }]
+}
+
+/** Throws USAGE for a header that must be a mistake. */
+function headerPairs(headers: readonly HeaderDraft[], sides: readonly Encoding[]): [string, Uint8Array | null][] {
+  return headers.map((header, index) => {
+    const { name } = header
+    const isOldSchema = sides.some((one) => one.isEncoded && !one.unchanged && name === `__${one.side}_schema_id`)
+    if (name !== '' && !isOldSchema) return [name, bytesOf(header, `header ${index + 1}`)]
+    const problem = isOldSchema ? 'names the schema of the original' : 'has no name'
+    throw new StreamBusError('USAGE', `header ${index + 1} ${problem}`, { remedy: 'Remove it. Nothing was sent.' })
+  })
 }
 
 /** Returns the JSON syntax error, or undefined if the value is valid. */
@@ -116,9 +122,48 @@ function jsonProblem(value: string): string | undefined {
   }
 }
 
-function checkText(value: string, problem: string | undefined): string {
+function checkText({ draft, isEncoded }: Encoding, problem: string | undefined): string {
+  const { format, text } = draft.value
+  if (format === 'none') return 'No value: in a compacted topic, this deletes the key'
+  if (format === 'hex') return 'Bytes, two hex digits each'
   if (problem === undefined) return 'Valid JSON'
-  return value.trim() === '' ? 'An empty value' : `Will be sent as text: ${problem}`
+  if (isEncoded) return 'It must be JSON'
+  return text === '' ? 'An empty value' : `Will be sent as text: ${problem}`
+}
+
+interface SameCommandProps {
+  readonly topic: string
+  readonly ofKey: Encoding
+  readonly ofValue: Encoding
+  readonly headers: readonly HeaderDraft[]
+  readonly partition: string
+}
+
+/** Offers a command only if it sends the same bytes as the form. */
+function SameCommand({ topic, ofKey, ofValue, headers, partition }: SameCommandProps) {
+  const [key, { format, text }] = [ofKey.draft.value, ofValue.draft.value]
+  const hasPlainHeaders = headers.every((one) => one.format === 'text' && !one.name.includes('='))
+  if (ofKey.isEncoded || ofValue.unchanged || key.format === 'hex' || format !== 'text' || !hasPlainHeaders) {
+    return (
+      <p class="note">The options of produce can’t express this record. It takes any record with --format ndjson.</p>
+    )
+  }
+  const message = ofValue.message.value
+  const options = [
+    ...(key.format === 'none' ? [] : [`--key ${quoted(key.text)}`]),
+    ...headers.map((one) => `-H ${quoted(`${one.name}=${one.text}`)}`),
+    ...(ofValue.isEncoded ? [message === '' ? '--encode' : `--message ${quoted(message)}`] : []),
+    ...(partition === '' ? [] : [`--partition ${partition}`]),
+  ]
+  const produce = (...more: string[]) => commandLine(['produce', topic, ...options, ...more].join(' '))
+  if (text.length > maxCommandCharacters) return <Command text={produce('--raw value.json')} />
+  // Some shells' echo reads options and backslashes.
+  const isLine = /^(?!-)[^\\\n]+$/.test(text)
+  return (
+    <Command
+      text={isLine ? `echo ${quoted(text)} | ${produce()}` : `printf %s ${quoted(text)} | ${produce('--raw')}`}
+    />
+  )
 }
 
 interface Sent {
@@ -128,55 +173,48 @@ interface Sent {
   readonly tookMs: number
 }
 
-function Form({ topic, start: { partitionCount, like, subjects } }: { topic: string; start: Start }) {
-  const key = useSignal((like?.key && textOf(like.key)) ?? '')
-  const value = useSignal(editableText(like))
-  const [ofKey, ofValue] = [useEncoding(topic, 'key', subjects, like), useEncoding(topic, 'value', subjects, like)]
-  const headers = useSignal(headersText(like))
+function Form({ topic, start: { partitionCount, original, subjects } }: { topic: string; start: Start }) {
+  const like = original?.stored
+  const ofKey = useEncoding(topic, 'key', subjects, original)
+  const ofValue = useEncoding(topic, 'value', subjects, original)
+  const headers = useSignal<readonly HeaderDraft[]>(useMemo(() => firstHeaders(like), []))
   // A copy marks a letter as sent back only within its partition.
   const partition = useSignal(failedGroupOf(like) === '' ? '' : String(like!.partition))
-  const addressee = headersOf(headers.value).find(([name]) => name === againHeader)?.[1]
+  const addressee = headers.value.find(({ name }) => name === againHeader)?.text
   const sent = useSignal<readonly Sent[]>([])
   const error = useSignal<unknown>(undefined)
   const isBusy = useSignal(false)
+  const leaving = useLeaving()
   const producer = useRef<Producer | undefined>(undefined)
-  useEffect(() => () => void producer.current?.close().catch(() => {}), [])
+  useEffect(() => () => void producer.current?.close({ signal: leaving }).catch(() => {}), [])
   /** The value that the user was warned about, because it looks like JSON but is invalid. */
   const doubted = useSignal<string | undefined>(undefined)
-  const wasJson = useMemo(() => jsonProblem(editableText(like)) === undefined, [like])
-  const problem = jsonProblem(value.value)
-  const isBroken =
-    !ofValue.isOn.value &&
-    problem !== undefined &&
-    value.value.trim() !== '' &&
-    (wasJson || /^\s*[{[]/.test(value.value))
-  const isDoubted = isBroken && doubted.value === value.value
+  const wasJson = useMemo(() => jsonProblem(ofValue.first.text) === undefined, [])
+  const { format, text } = ofValue.draft.value
+  const problem = jsonProblem(text)
+  const isText = format !== 'hex' && text.trim() !== ''
+  const isBroken = isText && !ofValue.isEncoded && problem !== undefined && (wasJson || /^\s*[{[]/.test(text))
+  const isDoubted = isBroken && doubted.value === text
   const send = async () => {
     if (isBusy.value) return
     error.value = undefined
-    try {
-      checkHeaders(headers.value)
-    } catch (thrown) {
-      error.value = thrown
-      return
-    }
     if (isBroken && !isDoubted) {
-      doubted.value = value.value
+      doubted.value = text
       return
     }
     isBusy.value = true
     try {
-      const keyBytes = key.value === '' ? null : await encoded(ofKey, key.value)
-      const valueBytes = await encoded(ofValue, value.value)
+      checkOnline()
+      const record = {
+        topic,
+        headers: headerPairs(headers.value, [ofKey, ofValue]),
+        partition: partition.value === '' ? undefined : Number(partition.value),
+      }
+      const [key, value] = await Promise.all([encoded(ofKey), encoded(ofValue)])
+      leaving.throwIfAborted()
       const startMs = performance.now()
       producer.current ??= client.value!.producer({ deliveryTimeoutMs: 10_000 })
-      const stored = await producer.current.send({
-        topic,
-        key: keyBytes,
-        value: valueBytes,
-        headers: headersOf(headers.value),
-        partition: partition.value === '' ? undefined : Number(partition.value),
-      })
+      const stored = await producer.current.send({ ...record, key, value })
       const one = { ...stored, timeMs: Date.now(), tookMs: performance.now() - startMs }
       sent.value = [one, ...sent.value].slice(0, maxSent)
     } catch (thrown) {
@@ -184,20 +222,14 @@ function Form({ topic, start: { partitionCount, like, subjects } }: { topic: str
     }
     isBusy.value = false
   }
-  const options = [
-    ...(key.value === '' ? [] : [`--key ${quoted(key.value)}`]),
-    ...headersOf(headers.value).map(([name, text]) => `-H ${quoted(`${name}=${text}`)}`),
-    ...(ofValue.isOn.value
-      ? [ofValue.message.value === '' ? '--encode' : `--message ${quoted(ofValue.message.value)}`]
-      : []),
-    ...(partition.value === '' ? [] : [`--partition ${partition.value}`]),
-  ].join(' ')
-  const parts = partsOf(value.value)
-  const short = parts === undefined ? value.value : parts.map(({ text }) => text).join('')
-  const isShort = short.length <= maxCommandCharacters && !short.includes('\n')
-  const command = isShort
-    ? `echo ${quoted(short)} | ${commandLine(`produce ${topic} ${options}`)}`
-    : commandLine(`produce ${topic} ${options} --raw value.json`)
+  const indent = () => {
+    const parts = indented(partsOf(text)!)
+    ofValue.draft.value = { format, text: parts.map((part) => part.text).join('') }
+  }
+  const fieldOf = ({ side, draft }: Encoding) => (
+    <DraftField id={side} what={`the ${side}`} draft={draft.value} change={(to) => (draft.value = to)} />
+  )
+  const wanted = address.value.query.get('like')
   return (
     <div class="produce">
       <form
@@ -212,49 +244,35 @@ function Form({ topic, start: { partitionCount, like, subjects } }: { topic: str
           void send()
         }}
       >
+        {wanted &&
+          !original && [
+            <span key="gap" />,
+            <p key="note" class="warn">
+              Record {wanted} can’t be read, so the form starts empty.
+            </p>,
+          ]}
         <label for="key">Key</label>
-        <input
-          id="key"
-          class="code"
-          placeholder="none"
-          autocomplete="off"
-          spellcheck={false}
-          value={key.value}
-          onInput={(event) => {
-            key.value = event.currentTarget.value
-          }}
-        />
-        {ofKey.subject && [<span key="gap" />, <EncodingChoice key="choice" of={ofKey} />]}
+        <div>
+          <div class="draft">{fieldOf(ofKey)}</div>
+          <EncodingChoice of={ofKey} />
+        </div>
         <label for="value">Value</label>
         <div>
-          <textarea
-            id="value"
-            class="code"
-            rows={16}
-            spellcheck={false}
-            aria-describedby="check"
-            value={value.value}
-            onInput={(event) => {
-              value.value = event.currentTarget.value
-            }}
-          />
-          <p id="check" class={isBroken ? 'bad' : 'faint'}>
-            {ofValue.isOn.value && problem !== undefined ? 'It must be JSON' : checkText(value.value, problem)}
-          </p>
+          <div class="draft">
+            {fieldOf(ofValue)}
+            {isText && problem === undefined && /^[{[]/.test(text) && (
+              <Button look="small" onClick={indent}>
+                Indent
+              </Button>
+            )}
+            <p id="check" class={isBroken ? 'bad' : 'faint'}>
+              {checkText(ofValue, problem)}
+            </p>
+          </div>
           <EncodingChoice of={ofValue} />
         </div>
-        <label for="headers">Headers</label>
-        <input
-          id="headers"
-          class="code"
-          placeholder="name=value, name=value"
-          autocomplete="off"
-          spellcheck={false}
-          value={headers.value}
-          onInput={(event) => {
-            headers.value = event.currentTarget.value
-          }}
-        />
+        <span>Headers</span>
+        <HeaderFields headers={headers} />
         <label for="partition">Partition</label>
         <select
           id="partition"
@@ -294,7 +312,7 @@ function Form({ topic, start: { partitionCount, like, subjects } }: { topic: str
             {sent.value.map((one) => (
               <li key={`${one.partition}:${one.offset}`}>
                 <time>{timeText(one.timeMs, 'ms')}</time>
-                <a href={hrefOf(['topics', topic, 'messages'], { from: recordPlaceText(one.partition, one.offset) })}>
+                <a href={hrefOf(['topics', topic, 'messages'], { record: recordPlaceText(one.partition, one.offset) })}>
                   <b>
                     {one.partition}:{one.offset}
                   </b>
@@ -305,11 +323,7 @@ function Form({ topic, start: { partitionCount, like, subjects } }: { topic: str
           </ol>
         </div>
         <h2>The same as a command</h2>
-        {ofKey.isOn.value && key.value !== '' ? (
-          <p class="note">The command line doesn’t encode keys.</p>
-        ) : (
-          <Command text={command} />
-        )}
+        <SameCommand {...{ topic, ofKey, ofValue }} headers={headers.value} partition={partition.value} />
       </section>
     </div>
   )

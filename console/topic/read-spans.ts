@@ -10,10 +10,13 @@ import {
   type Line,
   linesOf,
   merged,
+  type Place,
   placeKey,
+  type ShownRecord,
   type Span,
   spansOf,
   type TimedLine,
+  wholeRecord,
 } from './records.js'
 
 /** What was read of some spans, and what is left of them. */
@@ -42,6 +45,8 @@ interface ReadOptions {
   readonly filter?: string | undefined
   /** Leaves records that name a schema as they are stored. */
   readonly isStored?: boolean
+  /** Keeps every byte and header. */
+  readonly isWhole?: boolean
   readonly signal: AbortSignal
   /** Reading a span stops once it has more lines than this. */
   readonly maxLines?: number
@@ -116,7 +121,8 @@ async function linesBySpan(client: Client, spans: readonly Span[], options: Read
     byTopic(spans).map((ofTopic) =>
       readTopic(client, ofTopic, options, (batch, span) => {
         const startOffset = Math.max(batch.baseOffset, span.startOffset)
-        const lines = linesOf(batch, startOffset, Math.min(batch.nextOffset, span.endOffset))
+        const endOffset = Math.min(batch.nextOffset, span.endOffset)
+        const lines = linesOf(batch, startOffset, endOffset, options.isWhole ? wholeRecord : undefined)
         return lists.get(placeKey(span))!.push(...lines) <= (options.maxLines ?? Number.POSITIVE_INFINITY)
       }),
     ),
@@ -128,6 +134,16 @@ async function linesBySpan(client: Client, spans: readonly Span[], options: Read
 export async function readMatches(client: Client, spans: readonly Span[], options: ReadOptions): Promise<Line[]> {
   const lists = await linesBySpan(client, spans, options)
   return inTimeOrder([...lists.values()].flat())
+}
+
+/** Returns undefined if the record is gone or can't be read. */
+export async function readRecord(
+  client: Client,
+  { topic, partition, offset }: Place & { readonly offset: number },
+  options: ReadOptions,
+): Promise<ShownRecord | undefined> {
+  const [line] = await readMatches(client, [{ topic, partition, startOffset: offset, endOffset: offset + 1 }], options)
+  return line?.kind === 'record' ? line : undefined
 }
 
 /**

@@ -11,11 +11,11 @@ import { signal } from '@preact/signals'
 import { type Client, type Consumer, StreamBusError, type TopicPartition } from '#src/client/browser.js'
 import { Columns } from './columns.js'
 import { RecordWindow } from './record-window.js'
-import { type StartPlace, startPlaceOf } from './place.js'
+import { recordPlaceOf, type StartPlace, startPlaceOf } from './place.js'
 import { decodedTopics, readMatches, readSpans } from './read-spans.js'
 import { type Gap, lengthOf, type Line, placeKey, type ShownRecord, type Span } from './records.js'
 import { SearchPace, type SearchState } from './search.js'
-import { startOffsetsOf, wholeTopics } from './start-offsets.js'
+import { isMissingTopic, recordAt, startOffsetsOf, type WholeTopics, wholeTopics } from './start-offsets.js'
 import { maxWaitingRecords, Tail } from './tail.js'
 
 export interface ReaderOptions {
@@ -27,6 +27,8 @@ export interface ReaderOptions {
    * search covers everything.
    */
   readonly from: string
+  /** The record to open, `none`, or empty for the one that `from` names. It doesn't limit a search. */
+  readonly record: string
   readonly isUtc: boolean
 }
 
@@ -43,6 +45,8 @@ const fastRecords = 10
 /** A reader that falls further behind skips to the newest records. */
 const maxBehind = 50_000
 const retryMs = 2000
+/** Topics with very many partitions are checked for changes less often. */
+const watchMsPerPartition = 5
 /** After processing batches for this long, yield so that the browser can draw. */
 const sliceMs = 8
 
@@ -64,11 +68,15 @@ export class Reader {
   readonly sampled = signal<{ readonly shown: number; readonly perS: number } | undefined>(undefined)
   /** The partitions that the list lacks, because they could not be reached. */
   readonly missing = signal<readonly TopicPartition[]>([])
-  /** True once one of those can be read. Only a new reader can sort its records in. */
-  readonly isOutdated = signal(false)
+  /** Says what has changed in the topics that only a new reader can show. Empty while nothing has. */
+  readonly outdated = signal('')
   readonly columns = new Columns()
-  /** The record that `from` names. */
+  /** The record to open. */
   wanted: ShownRecord | undefined
+  /** What `from` means. */
+  place: StartPlace = { kind: 'latest' }
+  /** That of the topic with the most. */
+  partitionCount = 0
   readonly isFiltered: boolean
   private readonly client: Client
   private readonly options: ReaderOptions
@@ -82,7 +90,8 @@ export class Reader {
   private whole: readonly Span[] = []
   /** Where each partition begins for `from`. */
   private starts: ReadonlyMap<string, number> = new Map()
-  private place: StartPlace = { kind: 'latest' }
+  /** The topics as the reader first found them. */
+  private first: WholeTopics | undefined
   private foundCount = 0
   private isReading = false
   private drawnMs = 0
@@ -94,11 +103,12 @@ export class Reader {
     this.isFiltered = options.filter.trim() !== ''
     this.tail = new Tail(this.isFiltered)
     this.persist(() => this.open()).catch((error: unknown) => this.fail(error))
+    void this.watch()
   }
 
   /** Whether the user asked for the records from a given position, rather than the newest. */
   get isJump(): boolean {
-    return !this.isFiltered && this.place.kind !== 'latest'
+    return !this.isFiltered && (this.place.kind !== 'latest' || this.wanted !== undefined)
   }
 
   get lines(): readonly Line[] {
@@ -127,7 +137,8 @@ export class Reader {
       try {
         return await action()
       } catch (error) {
-        if (!StreamBusError.from(error).retriable) throw error
+        const failure = StreamBusError.from(error)
+        if (!failure.retriable || isMissingTopic(failure)) throw error
         await new Promise((resolve) => setTimeout(resolve, retryMs))
       }
     }
@@ -141,12 +152,16 @@ export class Reader {
   private async open(): Promise<void> {
     const { options, isFiltered } = this
     const whole = await this.readable(this.leaving.signal)
-    const starts = await this.startsOf(whole)
+    let starts = await this.startsOf(whole)
     if (this.place.kind !== 'latest') this.starts = starts
+    this.wanted = await this.recordToOpen(whole)
+    if (this.wanted !== undefined && !isFiltered && options.record !== '') {
+      starts = await startOffsetsOf(this.client, whole, this.wanted, this.leaving.signal)
+    }
     const startOf = (span: Span) => starts.get(placeKey(span)) ?? span.startOffset
     if (isFiltered) {
       // The search runs backwards from the newest records to the start position.
-      const isAll = options.from === '' || this.misplaced.value !== undefined
+      const isAll = this.place.kind === 'latest' && options.from !== 'latest'
       this.whole = isAll ? whole : whole.map((span) => ({ ...span, startOffset: startOf(span) }))
       this.recordWindow = new RecordWindow(whole.map((span) => ({ ...span, offset: span.endOffset })))
       this.goLive()
@@ -157,36 +172,73 @@ export class Reader {
     this.recordWindow = new RecordWindow(whole.map((span) => ({ ...span, offset: startOf(span) })))
     if (this.recordWindow.after(whole).length === 0) this.goLive()
     else await this.readNewer()
-    if (this.place.kind === 'record') this.wanted = this.recordAt(this.place.partition, this.place.offset)
     await this.readOlder()
     this.isReady.value = true
   }
 
   /** Returns the spans of the partitions that the list has. One that was missing once stays out. */
   private async readable(ended: AbortSignal): Promise<Span[]> {
-    const { whole, missing } = await wholeTopics(this.client, this.options.topics, ended)
+    const found = await wholeTopics(this.client, this.options.topics, ended)
+    const { whole, missing } = found
+    this.first ??= found
+    this.partitionCount = [...whole, ...missing].reduce((most, { partition }) => Math.max(most, partition + 1), 0)
     const known = this.missing.peek()
     const keys = new Set(known.map(placeKey))
     if (missing.length > 0) this.missing.value = [...known, ...missing.filter((one) => !keys.has(placeKey(one)))]
-    if (known.length === 0 && missing.length > 0) void this.watchMissing()
     return whole.filter((span) => !keys.has(placeKey(span)))
   }
 
-  private async watchMissing(): Promise<void> {
+  /** Notices what the consumers don't report, such as deleted records and added partitions. */
+  private async watch(): Promise<void> {
     const { client, options, leaving } = this
-    while (!leaving.signal.aborted && !this.isOutdated.peek()) {
-      await new Promise((resolve) => setTimeout(resolve, retryMs))
-      // The page already names the missing partitions, so a failure only means asking again.
-      const found = await wholeTopics(client, options.topics, leaving.signal).catch(() => undefined)
-      const keys = new Set(this.missing.peek().map(placeKey))
-      if (found?.whole.some((span) => keys.has(placeKey(span)))) this.isOutdated.value = true
+    while (!leaving.signal.aborted) {
+      await new Promise((resolve) => setTimeout(resolve, Math.max(retryMs, watchMsPerPartition * this.whole.length)))
+      if (document.hidden || leaving.signal.aborted) continue
+      try {
+        const change = this.changeIn(await wholeTopics(client, options.topics, leaving.signal))
+        if (change !== '') this.outdated.value = change
+      } catch (error) {
+        // Any other failure only means asking again.
+        if (!isMissingTopic(StreamBusError.from(error))) continue
+        this.outdated.value = ''
+        this.fail(error)
+      }
+    }
+  }
+
+  private changeIn({ whole, missing, ids }: WholeTopics): string {
+    const { first } = this
+    if (isMissingTopic(this.error.peek()) || ids !== (first?.ids ?? ids)) return 'The topic has been created again.'
+    if (first === undefined) return ''
+    const starts = new Map(whole.map((span) => [placeKey(span), span.startOffset]))
+    if (this.missing.peek().some((one) => starts.has(placeKey(one)))) {
+      return 'This list is incomplete. A partition that it lacks is back.'
+    }
+    if (whole.length + missing.length > first.whole.length + first.missing.length) {
+      return 'This list is incomplete. The topic has more partitions now.'
+    }
+    const isDeleted = (line: Line) => line.kind === 'record' && line.offset < (starts.get(placeKey(line)) ?? 0)
+    return this.lines.some(isDeleted) ? 'Records of this list have been deleted.' : ''
+  }
+
+  private async recordToOpen(whole: readonly Span[]): Promise<ShownRecord | undefined> {
+    const { record } = this.options
+    const place = record === '' && !this.isFiltered ? this.place : recordPlaceOf(record)
+    if (place?.kind !== 'record') return undefined
+    try {
+      return await recordAt(this.client, whole, place, { signal: this.leaving.signal })
+    } catch (thrown) {
+      const error = StreamBusError.from(thrown)
+      if (error.name !== 'USAGE') throw thrown
+      this.misplaced.value = error
+      return undefined
     }
   }
 
   private async startsOf(whole: readonly Span[]): Promise<ReadonlyMap<string, number>> {
     const { client, options, leaving } = this
     try {
-      this.place = startPlaceOf(options.from, Date.now(), options.isUtc)
+      this.place = startPlaceOf(options.from, Date.now(), options.isUtc, this.partitionCount)
       const { place } = this
       if (place.kind === 'record' && this.missing.peek().some(({ partition }) => partition === place.partition)) {
         throw new StreamBusError('USAGE', `partition ${place.partition} can’t be reached`, { remedy: '' })
@@ -209,11 +261,6 @@ export class Reader {
       return { ...span, startOffset }
     })
     return spans.filter(({ startOffset, endOffset }) => startOffset < endOffset)
-  }
-
-  private recordAt(partition: number, offset: number): ShownRecord | undefined {
-    const isIt = (line: Line) => line.kind === 'record' && line.partition === partition && line.offset === offset
-    return this.lines.find(isIt) as ShownRecord | undefined
   }
 
   // Following the newest records.

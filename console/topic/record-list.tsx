@@ -119,13 +119,15 @@ interface RecordListProps {
   readonly reader: Reader
   readonly hasTopics: boolean
   readonly chosen: Signal<ShownRecord | undefined>
+  /** Opens a record, or closes the open one, at the user's wish. */
+  choose(record: ShownRecord | undefined): void
   /** True if the user has scrolled up, or has the keyboard focus in the rows. */
   readonly isAway: Signal<boolean>
   /** Counts requests to show the newest. */
   readonly toEnd: Signal<number>
 }
 
-export function RecordList({ reader, hasTopics, chosen, isAway, toEnd }: RecordListProps) {
+export function RecordList({ reader, hasTopics, chosen, choose, isAway, toEnd }: RecordListProps) {
   const body = useRef<HTMLDivElement>(null)
   const sight = useSignal({ top: 0, height: 800, width: 1400 })
   // The line that the list initially starts with has number 0.
@@ -179,7 +181,9 @@ export function RecordList({ reader, hasTopics, chosen, isAway, toEnd }: RecordL
   useEffect(() => {
     const { wanted } = reader
     if (!reader.isReady.value || wanted === undefined) return
-    body.current!.scrollTop = Math.max(0, lines.indexOf(wanted) - 3) * height
+    const index = lines.findIndex((line) => keyOf(line) === keyOf(wanted))
+    // A search may not have reached it yet.
+    if (index >= 0) body.current!.scrollTop = Math.max(0, index - 3) * height
     chosen.value = wanted
   }, [reader.isReady.value])
   useEffect(() => {
@@ -251,21 +255,19 @@ export function RecordList({ reader, hasTopics, chosen, isAway, toEnd }: RecordL
                 </div>
               )
             }
-            const isChosen = line === chosen.value
+            const isChosen = chosen.value !== undefined && keyOf(line) === keyOf(chosen.value)
             return (
               <div
                 key={keyOf(line)}
                 role="row"
                 class={`row ${isChosen ? 'chosen' : ''}`}
                 style={place}
-                onClick={() => {
-                  chosen.value = isChosen ? undefined : line
-                }}
+                onClick={() => choose(isChosen ? undefined : line)}
                 onFocusIn={() => {
                   if (!isKeyboard()) return
                   isAway.value = true
                   // The arrow keys move the open pane from record to record.
-                  if (chosen.peek() !== undefined) chosen.value = line
+                  if (chosen.peek() !== undefined) choose(line)
                 }}
               >
                 <Cells record={line} columns={columns} hasTopics={hasTopics} isChosen={isChosen} />

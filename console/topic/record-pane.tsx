@@ -7,8 +7,10 @@ import { visibleInLine } from '#core/base/text/safe-text.js'
 import { hrefOf } from '../frame/address.js'
 import { client, may } from '../frame/session.js'
 import { Button, CopyButton } from '../parts/button.js'
+import { useLeaving } from '../parts/leaving.js'
 import { errorTexts } from '../parts/notice.js'
 import { dateText, sizeText } from '../words.js'
+import { save } from './export-lines.js'
 import { hexLines, isCut, lineOf, pageOf, textOf } from './field-text.js'
 import { isBrokenJson, partsOf } from './json-text.js'
 import { recordPlaceText } from './place.js'
@@ -16,26 +18,20 @@ import type { Field, ShownRecord } from './records.js'
 import { Trace } from './trace.js'
 import { Tree } from './tree.js'
 import { PartText } from './value-text.js'
-import { decodedTopics } from './read-spans.js'
+import { readRecord } from './read-spans.js'
 
 type Look = 'Tree' | 'Text' | 'Hex' | 'Headers'
 
 /** Reads the record again, because rows keep only the start of each value. */
-async function saveValue({ topic, partition, offset }: ShownRecord): Promise<string | undefined> {
-  const place = { topic, partitions: [partition], from: offset, decode: decodedTopics.has(topic) }
+async function saveValue(record: ShownRecord, signal: AbortSignal): Promise<string> {
   try {
-    for await (const found of client.value!.consumer(place).records()) {
-      const link = document.createElement('a')
-      link.download = `${topic}-${partition}-${found.offset}`
-      link.href = URL.createObjectURL(new Blob([new Uint8Array(found.value ?? [])]))
-      link.click()
-      URL.revokeObjectURL(link.href)
-      return 'Saved'
-    }
+    const value = (await readRecord(client.value!, record, { isWhole: true, signal }))?.value
+    if (!value) return 'It has been deleted'
+    save(`${record.topic}-${record.partition}-${record.offset}`, new Blob([new Uint8Array(value.bytes)]))
+    return 'Saved'
   } catch (error) {
     return errorTexts(error).message
   }
-  return undefined
 }
 
 function Headers({ headers }: Pick<ShownRecord, 'headers'>) {
@@ -80,6 +76,7 @@ interface RecordPaneProps {
 
 export function RecordPane({ record, close, add }: RecordPaneProps) {
   const { topic, partition, offset, timestampMs, key, value, headers } = record
+  const leaving = useLeaving()
   const look = useSignal<Look>('Tree')
   const text = value === null || isCut(value) ? undefined : textOf(value)
   const place = recordPlaceText(partition, offset)
@@ -135,11 +132,11 @@ export function RecordPane({ record, close, add }: RecordPaneProps) {
       <div class="actions">
         {text !== undefined && <CopyButton text={() => text} />}
         {value !== null && text === undefined && (
-          <Button look="small" onClick={() => saveValue(record)}>
+          <Button look="small" onClick={() => saveValue(record, leaving)}>
             {`Save all ${sizeText(value.sizeBytes)}`}
           </Button>
         )}
-        <CopyButton text={() => location.origin + hrefOf(['topics', topic, 'messages'], { from: place })}>
+        <CopyButton text={() => location.origin + hrefOf(['topics', topic, 'messages'], { record: place })}>
           Copy link
         </CopyButton>
         {may('write', 'topic', topic) && (

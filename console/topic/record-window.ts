@@ -32,7 +32,11 @@ export class RecordWindow {
 
   /** Returns the spans after the last line, up to the ends of `whole`. */
   after(whole: readonly Span[]): Span[] {
-    const spans = whole.map((span) => ({ ...span, startOffset: this.ends.get(placeKey(span))!.offset }))
+    // The window has nothing of a partition that was added later.
+    const spans = whole.map((span) => ({
+      ...span,
+      startOffset: this.ends.get(placeKey(span))?.offset ?? span.endOffset,
+    }))
     return spans.filter((span) => lengthOf([span]) > 0)
   }
 

@@ -66,14 +66,14 @@ export function lengthOf(spans: readonly Span[]): number {
 }
 
 /** The records from `firstOffset` on and below `endOffset`, and a gap for those that can't be read. */
-export function linesOf(batch: ConsumedBatch, firstOffset: number, endOffset: number): Line[] {
+export function linesOf(batch: ConsumedBatch, firstOffset: number, endOffset: number, copy = shownRecord): Line[] {
   const lines: Line[] = []
   const { topic, partition } = batch
   let nextOffset = firstOffset
   try {
     batch.forEach((reader) => {
       if (reader.offset < firstOffset || reader.offset >= endOffset) return
-      lines.push(shownRecord(topic, partition, reader))
+      lines.push(copy(topic, partition, reader))
       nextOffset = reader.offset + 1
     })
   } catch (error) {
@@ -97,13 +97,26 @@ export function shownRecord(topic: string, partition: number, reader: RecordRead
   return { kind: 'record', topic, partition, offset, timestampMs: timestamp, ...fields }
 }
 
+/** Whether `shownRecord` may have left something out. */
+export function isShortened({ key, value, headers }: ShownRecord): boolean {
+  const fields = [key, value, ...headers.map((header) => header.value)]
+  return headers.length >= maxHeaders || fields.some((field) => field !== null && field.sizeBytes > keptBytes)
+}
+
+/** Like `shownRecord`, but it leaves nothing out. */
+export function wholeRecord(topic: string, partition: number, reader: RecordReader): ShownRecord {
+  const whole = (bytes: Uint8Array | null) => kept(bytes, Number.POSITIVE_INFINITY)
+  const headers = reader.headers.map(({ key, value }) => ({ name: key, value: whole(value) }))
+  return { ...shownRecord(topic, partition, reader), key: whole(reader.key), value: whole(reader.value), headers }
+}
+
 function shownHeader({ key, value }: RecordHeader): ShownRecord['headers'][number] {
   return { name: key, value: kept(value) }
 }
 
 /** Copy the bytes, because a view would keep the whole delivery in memory. */
-function kept(bytes: Uint8Array | null): Field | null {
-  return bytes === null ? null : { bytes: bytes.slice(0, keptBytes), sizeBytes: bytes.length }
+function kept(bytes: Uint8Array | null, maxBytes = keptBytes): Field | null {
+  return bytes === null ? null : { bytes: bytes.slice(0, maxBytes), sizeBytes: bytes.length }
 }
 
 /** How much memory a line takes, roughly. */

@@ -5,14 +5,20 @@
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { Client, TopicPartition } from '#src/client/exports.js'
 import { exactText } from '../words.js'
-import type { StartPlace } from './place.js'
-import { readMatches } from './read-spans.js'
-import { lengthOf, placeKey, type Span } from './records.js'
+import type { RecordPlace, StartPlace } from './place.js'
+import { readRecord } from './read-spans.js'
+import { lengthOf, placeKey, type ShownRecord, type Span } from './records.js'
 
 export interface WholeTopics {
   /** The current offset range of each partition that can be read. */
   readonly whole: Span[]
   readonly missing: TopicPartition[]
+  /** It changes when a topic is created again. */
+  readonly ids: string
+}
+
+export function isMissingTopic(error: StreamBusError | undefined): boolean {
+  return error?.name === 'UNKNOWN_TOPIC_OR_PARTITION' || error?.name === 'UNKNOWN_TOPIC_ID'
 }
 
 /** Rejects if a topic does not exist or the user may not see it. */
@@ -23,7 +29,7 @@ export async function wholeTopics(
 ): Promise<WholeTopics> {
   const options = { signal, partial: true }
   const described = await Promise.all(topics.map((topic) => client.admin().describeTopic(topic, options)))
-  const found: WholeTopics = { whole: [], missing: [] }
+  const found: WholeTopics = { whole: [], missing: [], ids: described.map(({ topicId }) => topicId).join() }
   for (const { name: topic, partitions } of described) {
     for (const { partition, leader, logStartOffset, highWatermark } of partitions) {
       // A read up to the end would wait for a leader, even if a copy can be reached.
@@ -45,10 +51,9 @@ export async function startOffsetsOf(
   if (place.kind === 'latest') return ends
   if (place.kind === 'earliest') return new Map(whole.map((span) => [placeKey(span), span.startOffset]))
   if (place.kind === 'record') {
-    const span = whole.find(({ partition }) => partition === place.partition)
-    const timestampMs = await timeOf(client, span, place.partition, place.offset, signal)
-    const offsets = await startOffsetsOf(client, whole, { kind: 'time', timestampMs }, signal)
-    return offsets.set(placeKey(span!), place.offset)
+    const record = await recordAt(client, whole, place, { signal })
+    const offsets = await startOffsetsOf(client, whole, { kind: 'time', timestampMs: record.timestampMs }, signal)
+    return offsets.set(placeKey(record), place.offset)
   }
   const { timestampMs } = place
   const found = await Promise.all(
@@ -66,14 +71,14 @@ export async function startOffsetsOf(
   return new Map(found.flat())
 }
 
-/** Returns the record's timestamp. Throws USAGE if there is no such record. */
-async function timeOf(
+/** Throws USAGE if there is no such record. */
+export async function recordAt(
   client: Client,
-  span: Span | undefined,
-  partition: number,
-  offset: number,
-  signal: AbortSignal,
-): Promise<number> {
+  whole: readonly Span[],
+  { partition, offset, topic }: RecordPlace,
+  options: Parameters<typeof readRecord>[2],
+): Promise<ShownRecord> {
+  const span = whole.find((one) => one.partition === partition && one.topic === (topic ?? one.topic))
   if (span === undefined) throw new StreamBusError('USAGE', `there is no partition ${partition}`, { remedy: '' })
   const { startOffset, endOffset } = span
   const isThere = offset >= startOffset && offset < endOffset
@@ -83,8 +88,10 @@ async function timeOf(
     const message = `partition ${partition} has no record ${exactText(offset)}`
     throw new StreamBusError('USAGE', message, { remedy: there })
   }
-  const [line] = await readMatches(client, [{ ...span, startOffset: offset, endOffset: offset + 1 }], { signal })
-  if (line !== undefined) return line.timestampMs
+  const record = await readRecord(client, { ...span, offset }, options)
+  if (record !== undefined) return record
   const message = `partition ${partition} has no record ${exactText(offset)}`
-  throw new StreamBusError('USAGE', message, { remedy: 'Compaction has removed it.' })
+  throw new StreamBusError('USAGE', message, {
+    remedy: 'Compaction has removed it, it marks the end of a transaction, or it can’t be read.',
+  })
 }

@@ -3,14 +3,14 @@
  * Runs on: browsers. Touches: nothing.
  */
 import type { StreamBusError } from '#src/client/browser.js'
-import { may } from '../frame/session.js'
+import { may, me } from '../frame/session.js'
 import { Command, commandLine } from '../parts/button.js'
 import { ErrorNotice, Notice } from '../parts/notice.js'
+import { isMissingTopic } from './start-offsets.js'
 
 export function TopicError({ topics, error }: { topics: readonly string[]; error: StreamBusError }) {
-  const isMissing = error.name === 'UNKNOWN_TOPIC_OR_PARTITION' || error.name === 'UNKNOWN_TOPIC_ID'
   const [topic] = topics
-  if (!isMissing) return <ErrorNotice what={topics.join(', ')} error={error} />
+  if (!isMissingTopic(error)) return <ErrorNotice what={topics.join(', ')} error={error} />
   const isOne = topics.length === 1
   const mayCreate = isOne && may('create', 'topic', topic)
   return (
@@ -22,6 +22,11 @@ export function TopicError({ topics, error }: { topics: readonly string[]; error
       <a class="button main" href="/topics">
         All topics
       </a>
+      {me.value?.features.includes('backups') && (
+        <a class="button" href="/backups">
+          Look for it in the backups
+        </a>
+      )}
     </Notice>
   )
 }

@@ -245,7 +245,7 @@ describe('a topic in the console', () => {
     await room.page.click('text=Send again, changed')
     await room.page.locator('#value').waitFor()
     expect(query().get('like')).to.equal('1:400')
-    expect(await room.page.inputValue('#value')).to.contain('"country": ')
+    expect(await room.page.inputValue('#value')).to.contain('"country":"')
     await room.open('/topics/orders?from=1:99999')
     await room.see(/^Partition 1 has no record 99,999\. It has 0 to /)
     await room.leave()

@@ -3,6 +3,8 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
+import * as fc from 'fast-check'
+import { startOfText } from '#core/client/start-text.js'
 import { topicConfigRows } from '#core/base/config/topic-config.js'
 import { settingProblem } from '../../../console/parts/setting-text.js'
 import { fieldNames, likelyField, scaleOf, someOf } from '../../../console/topic/chart-data.js'
@@ -10,8 +12,8 @@ import { cellText, Columns, columnsWithin, fieldsOf } from '../../../console/top
 import { withCondition } from '../../../console/topic/condition.js'
 import { jsonFields, partsOf } from '../../../console/topic/json-text.js'
 import { RecordWindow } from '../../../console/topic/record-window.js'
-import { consumeOptions, recordPlaceText, startPlaceOf } from '../../../console/topic/place.js'
-import { checkHeaders, headersOf } from '../../../console/topic/headers.js'
+import { consumeOptions, otherReadingOf, recordPlaceText, startPlaceOf } from '../../../console/topic/place.js'
+import { bytesOf, draftOf } from '../../../console/topic/draft.js'
 import type { Gap, ShownRecord } from '../../../console/topic/records.js'
 import { SearchPace } from '../../../console/topic/search.js'
 
@@ -23,7 +25,7 @@ function record(offset: number, value: unknown = offset, partition = 0): ShownRe
 
 describe('a place in a topic', () => {
   const nowMs = Date.parse('2026-12-17T12:00:00Z')
-  const place = (text: string) => startPlaceOf(text, nowMs, true)
+  const place = (text: string, partitionCount = 200) => startPlaceOf(text, nowMs, true, partitionCount)
 
   it('is a time, an offset or an end', () => {
     expect(place('')).to.deep.equal({ kind: 'latest' })
@@ -34,6 +36,22 @@ describe('a place in a topic', () => {
     expect(place('2026-12-16')).to.deep.equal({ kind: 'time', timestampMs: nowMs - 36 * 3_600_000 })
     expect(place('3:81204')).to.deep.equal({ kind: 'record', partition: 3, offset: 81_204 })
     expect(() => place('soon')).to.throw('“soon” is not a place in a topic')
+  })
+
+  it('is a time of day with one digit unless that partition exists, and names the other reading', () => {
+    expect(place('9:30', 9)).to.deep.equal(place('09:30'))
+    expect(place('9:30', 10)).to.deep.equal({ kind: 'record', partition: 9, offset: 30 })
+    const others = ['9:30', '09:30', '12:30', '13:30', '3:81204'].map((text) => otherReadingOf(text, 13))
+    expect(others).to.deep.equal(['09:30', undefined, '12:030', undefined, undefined])
+  })
+
+  it('is never a day that the calendar lacks, nor on the command line', () => {
+    for (const text of ['2027-02-29', '2027-02-30 10:00', '2027-04-31T10:00Z', '2027-13-01', '2027-01-01 25:00']) {
+      expect(() => place(text)).to.throw(`there is no such time as “${text}”`)
+      expect(startOfText(text, nowMs), text).to.equal(undefined)
+    }
+    expect(place('2028-02-29 10:00')).to.deep.equal({ kind: 'time', timestampMs: Date.UTC(2028, 1, 29, 10) })
+    expect(startOfText('2027-03-01T00:30+02:00', nowMs)).to.deep.equal({ timestampMs: Date.UTC(2027, 1, 28, 22, 30) })
   })
 
   it('names a record so that it is not taken for a time of day', () => {
@@ -217,20 +235,30 @@ describe('a condition', () => {
   })
 })
 
-describe('headers that somebody types', () => {
-  it('need a name and a =', () => {
-    for (const right of ['', 'a=1', 'a=', 'a=1, b=x=y, z']) checkHeaders(right)
-    for (const wrong of ['oops', 'oops, a=1', '=1']) {
-      expect(() => checkHeaders(wrong), wrong).to.throw(/“(oops|=1)” is not a header/)
-    }
+describe('a field of the form that writes a record', () => {
+  const draft = (bytes: Uint8Array, room: 'line' | 'lines') => draftOf({ bytes, sizeBytes: bytes.length }, room)
+  const utf8 = (text: string) => new TextEncoder().encode(text)
+
+  it('gives back the bytes that it was filled with, and holds nothing that a browser would alter', async () => {
+    const texts = fc.string({ unit: fc.constantFrom('a', 'é', ' ', '\r', '\n', '\r\n', '\0', '\ufeff') }).map(utf8)
+    await fc.assert(
+      fc.property(fc.oneof(fc.uint8Array(), texts), fc.constantFrom('line', 'lines'), (bytes, room) => {
+        const shown = draft(bytes, room)
+        expect([...bytesOf(shown, 'it')!]).to.deep.equal([...bytes])
+        expect(shown.text).not.to.match(room === 'line' ? /[\r\n]/ : /\r/)
+      }),
+    )
+    expect(bytesOf(draftOf(null, 'line'), 'it')).to.equal(null)
   })
 
-  it('may have commas in their values', () => {
-    expect(headersOf('')).to.deep.equal([])
-    expect(headersOf('a=1, b = x, y,c=,d')).to.deep.equal([
-      ['a', '1'],
-      ['b', 'x, y'],
-      ['c', ',d'],
-    ])
+  it('is text wherever that is possible', () => {
+    const formats = ['a\tb\n', 'a\r\nb', 'a\r\nb\n', '\0'].map((text) => draft(utf8(text), 'lines').format)
+    expect(formats).to.deep.equal(['text', 'CRLF', 'hex', 'hex'])
+  })
+
+  it('refuses what is not hex', () => {
+    expect([...bytesOf({ format: 'hex', text: '00Ff\n10' }, 'the key')!]).to.deep.equal([0, 255, 16])
+    expect(() => bytesOf({ format: 'hex', text: '00 f' }, 'the key')).to.throw('“f” in the key is not hex')
+    expect(() => bytesOf({ format: 'hex', text: '0x10' }, 'the key')).to.throw('“0x” in the key is not hex')
   })
 })
