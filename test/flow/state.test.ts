@@ -173,6 +173,17 @@ describe("a flow's state", () => {
     expect(at.warnings.join()).to.contain('record 1 of in-0 went to the dead letters')
   })
 
+  it('passes an input whose dead letter would be too large, and names it there', async () => {
+    await at.create({ in: 1, out: 1 })
+    await at.client.producer({ compression: 'gzip' }).send({ topic: 'in', key: 'a', value: 'x'.repeat(17 << 20) })
+    await at.send('in', [['a', 1]])
+    await sums({ deadLetters: 'dead' }).run(at.toEnd)
+    expect(await at.values('out')).to.eql([1])
+    const { value: letter } = await at.client.consumer({ topic: 'dead' }).records().next()
+    expect(letter!.value).to.equal(null)
+    expect(letter!.headers.map(({ key }) => key)).to.include.members(['dead-letter-offset', 'dead-letter-omitted'])
+  })
+
   it('refuses added partitions, and survives them as the remedy says', async () => {
     await at.create({ in: 2, out: 1 })
     await at.send('in', [['a', 1]])

@@ -4,6 +4,7 @@
  */
 import { expect } from 'chai'
 import { type ConsumedRecord, StreamBusError, type Transaction } from '#src/client/index.js'
+import { hasDeadLetters, pendingDeadLetters } from '#src/client/processing/dead-letter-reader.js'
 import { redriven } from '#src/client/processing/dead-letters.js'
 import { failureOf, OneBroker } from './one-broker.js'
 
@@ -50,6 +51,15 @@ describe('transform with dead letters', () => {
     await at.client.producer().send(redriven(letter!, 'g'))
     for (let run = 0; run < 2; run++) await transform((record, tx) => tx.write(copy(record)))
     expect(await at.values('out')).to.eql([2])
+  })
+
+  it('commits a letter without its content if no topic would take it', async () => {
+    const headers = Array.from({ length: 9995 }, (_, index) => [`h${index}`, ''] as const)
+    await at.client.producer().send({ topic: 'in', value: '6', headers })
+    await transform(check)
+    const letters = await Array.fromAsync(pendingDeadLetters(at.client, 'dead'))
+    expect(letters.at(-1)).to.include({ offset: 5, omitted: 'the letter would have more than 10,000 headers' })
+    expect(await hasDeadLetters(at.client, 'dead')).to.equal(true)
   })
 
   it('writes a record whose fields are getters', async () => {

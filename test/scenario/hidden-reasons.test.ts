@@ -92,11 +92,11 @@ describe('the reasons of failures', () => {
 
   it("of a queue need the right to read its topic, and its settings don't name a hidden topic", async () => {
     const queue = root.queue('seen-jobs')
-    await root.admin().createTopic({ name: 'seen-letters', configs: { 'cleanup.policy': 'compact' } })
+    await root.admin().createTopic({ name: 'seen-letters', configs: { 'max.message.bytes': 128 } })
     await queue.add(1)
     const options = { ...quiet, retry: { attempts: 1 }, deadLetters: 'seen-letters' }
     const working = queue.work(options, () => expect.fail())
-    await until(async () => /key/.test((await queue.describe()).problem))
+    await until(async () => /seen-letters/.test((await queue.describe()).problem))
     await queue.close()
     await working
     const http = new HttpClient(fixture.broker.port, token)

@@ -23,7 +23,14 @@ describe('queues over HTTP and gRPC', () => {
       { name: 'admin', roles: ['admin'], tokenHash: `sha256:${admin.tokenHash}` },
       { name: 'team', roles: ['produce', 'consume'], topics: ['*'], tokenHash: `sha256:${team.tokenHash}` },
     ])
-    broker = await startBroker({ port: 0, grpcPort: 0, shards: 1, temporary: true, tokenEntries })
+    broker = await startBroker({
+      port: 0,
+      grpcPort: 0,
+      shards: 1,
+      temporary: true,
+      tokenEntries,
+      maxFetchWaitMs: 300_000,
+    })
     http = new HttpClient(broker.port, admin.token)
     grpc = new GrpcClient(broker.grpcAddress!)
   })
@@ -187,5 +194,35 @@ describe('queues over HTTP and gRPC', () => {
     const renewed = await worker.send(`POST ${path}/renew`, { worker: 'w' })
     expect([renewed.headers.get('streambus-quota'), await renewed.json()]).to.eql([null, { count: 1, stale: [] }])
     expect((await worker.send(`GET ${path}`)).headers.get('streambus-quota')).to.match(/^request_percentage/)
+  })
+
+  it('notices a topic that was created again: old receipts are stale, and a waiting take ends', async () => {
+    await add({ value: 'old' })
+    const [old] = await take()
+    const waiting = grpc.ask('TakeJobs', { queue, worker: 'idle', waitMs: 300_000 })
+    await until('the take', async () => (await http.ok(`GET ${path}`)).workers === 2)
+    await http.ok(`DELETE /v1/topics/${queue}`)
+    await http.ok('POST /v1/topics', { name: queue })
+    expect(await add({ value: 'new' })).to.deep.equal([old.id])
+    expect((await waiting).jobs).to.deep.equal([])
+    const { jobs } = await grpc.ask('TakeJobs', { queue, worker: 'w', waitMs: 20_000 })
+    expect(jobs[0]).to.nested.include({ attempt: 1, 'record.value': '"new"' })
+    expect(await settle(old, 'done')).to.deep.equal([old.receipt])
+    await grpc.ask('SettleJobs', { queue, worker: 'w', leave: true })
+    expect((await take())[0]).to.include({ value: 'new', attempt: 1 })
+  })
+
+  it('opens new queues for two callers at once', async () => {
+    for (let index = 0; index < 30; index++) {
+      const open = () => http.ok(`PUT ${path}-${index}`, {})
+      const [first, second] = await Promise.all([open(), new Promise(setImmediate).then(open)])
+      expect(second).to.deep.equal(first)
+    }
+  })
+
+  it('leaves no topic behind if it refuses a queue', async () => {
+    const settings = { 'errors.deadletterqueue.topic.name': 'bad name' }
+    expect(await failureOf(grpc.ask('OpenQueue', { queue, worker: true, settings }))).to.include({ status: 3 })
+    expect((await grpc.ask('ListTopics')).names).not.to.include(queue)
   })
 })

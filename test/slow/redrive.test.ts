@@ -137,6 +137,12 @@ describe('sending dead letters back', () => {
     expect(await named(`${queue.name}.dead`, [2])).to.deep.equal(['sent'])
   })
 
+  it('refuses a request that names more than 200 letters', async () => {
+    const queue = await withLetters(1)
+    expect((await errorOf(named(`${queue.name}.dead`, upTo(201)))).message).to.contain('expected at most 200')
+    expect(await fixture.letters(queue)).to.have.length(1)
+  })
+
   it('takes a letter that was written twice for one', async () => {
     const queue = await withLetters(1)
     const [{ topic, key, value, headers }] = await recordsOf(`${queue.name}.dead`)

@@ -79,4 +79,16 @@ export const queueLimitRows: readonly LimitRow[] = [
     effect: 'The queue hands out no jobs until their letters are stored.',
     test: ofCoordinator('hands out nothing while 1,000 jobs wait'),
   },
+  {
+    what: 'Dead letters in one SendBack request',
+    limit: count(limits.lettersPerRequest),
+    effect: 'The broker refuses the request with `INVALID_REQUEST`.',
+    test: 'slow/redrive.test.ts > refuses a request that names more than 200 letters',
+  },
+  {
+    what: 'Dead letters of one partition in a page of a redrive over HTTP or gRPC',
+    limit: count(limits.lettersPerPage),
+    effect: 'The answer has `next`, with which the redrive continues.',
+    test: 'slow/redrive.test.ts > pages through several partitions',
+  },
 ]

@@ -9,7 +9,7 @@ import type { MetadataChange } from './metadata-change.js'
 import type { BrokerImage, MetadataImage } from './metadata-image.js'
 
 /** The highest level that this release knows. New commands, entries and messages between brokers need a new level. */
-export const knownFeatureLevel = 10
+export const knownFeatureLevel = 11
 
 /** What a broker in a cluster states about itself. */
 export interface Registration {

@@ -35,6 +35,7 @@ const releaseOfLevel = {
   8: '0.25',
   9: '0.26',
   10: '0.27',
+  11: '0.28',
 }
 
 export function hasTransactions({ cluster }: MetadataImage): boolean {

@@ -8,8 +8,8 @@
  * the letter went back, and the coordinator keeps nothing. Front ends read the marks. A token assures them that what
  * they have read is complete: it is issued while their jobs wait for no letter or mark, and it ends with the next mark.
  *
- * A returning job is stored as a dying one without attempts, and its reason names the letter. So a broker before
- * release 0.28 that takes over writes a new letter for it.
+ * A returning job is stored as a dying one without attempts, and its reason names the letter. So a release
+ * before 0.28 that loads it, as in a standby, writes a new letter for it.
  */
 import { assert } from '#core/base/errors/assert.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'

@@ -16,7 +16,7 @@ import { internalTopicRefusal, isReservedTopicName } from '#core/cluster/metadat
 import { checkTopicName } from '#core/cluster/metadata/topic-name.js'
 import type { MessageRow } from '#core/wire/protocol/message-table.js'
 import type { TopicImage } from '#core/cluster/metadata/metadata-image.js'
-import type { Asked, FoundRange, UnreadJobs } from '#core/coordinators/share/messages.js'
+import type { Answered, Asked, FoundRange, UnreadJobs } from '#core/coordinators/share/messages.js'
 import { isDelayed } from '#core/storage/log/delayed-record.js'
 import type { ApiName, FailedJob } from '#core/wire/protocol/codecs.generated.js'
 import type {
@@ -56,6 +56,7 @@ const letterTopicConfigs = { 'retention.ms': '-1', 'max.message.bytes': String(1
 const [takeRow, fetchRow, produceRow] = [rowOf('TakeJobs'), rowOf('Fetch'), rowOf('Produce')]
 const noQueue: { entries: QueueEntries; exists: boolean } = { entries: {}, exists: false }
 const maxListed = 200
+const newTopicMs = 5000
 
 export class QueueAdmin {
   private readonly services: BaseServices
@@ -118,7 +119,7 @@ export class QueueAdmin {
       mayAlter,
       letterSources: caller.principal.readable,
     }
-    const ask = () => this.link.ask(caller, 'open', asked)
+    const ask = () => this.askToOpen(caller, asked)
     const inForce: QueueEntries = effectiveQueueEntries(entries)
     const isChange = !exists || Object.entries(wanted).some(([key, value]) => inForce[key] !== value)
     const opened = await (isChange
@@ -129,6 +130,19 @@ export class QueueAdmin {
     if (this.denialOfLetters(caller, chosen) === undefined) await this.ensureLetterTopic(caller, chosen)
     await keepLetters(this.services, caller, chosen)
     return { settings: this.inForce(caller, opened.entries), refused: opened.refused, maxDelayMs }
+  }
+
+  /** The coordinator learns of a new topic a moment after this thread, also of one that another caller has created. */
+  private async askToOpen(caller: QueueCaller, asked: Asked<'open'>): Promise<Answered<'open'>> {
+    const { loop } = this.services.context
+    for (const untilMs = loop.nowMs() + newTopicMs; ;) {
+      try {
+        return await this.link.ask(caller, 'open', asked)
+      } catch (error) {
+        if (StreamBusError.from(error).name !== 'COORDINATOR_NOT_AVAILABLE' || loop.nowMs() >= untilMs) throw error
+      }
+      await new Promise<void>((resolve) => loop.after(10, resolve))
+    }
   }
 
   /** Returns all settings that the caller may see, with the defaults for those that `entries` lacks. */

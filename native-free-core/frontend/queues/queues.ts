@@ -127,6 +127,10 @@ export class Queues {
     const { context, admission } = this.services
     const { loop } = context
     const untilMs = loop.nowMs() + take.waitMs
+    const names = take.from.map(({ topicId }) => context.cluster.image().topicById(topicId)?.name ?? '')
+    // The worker's next take finds the new topic.
+    const isRecreated = (name: string, index: number): boolean =>
+      ![undefined, take.from[index]!.topicId].includes(context.cluster.image().topicByName(name)?.topicId)
     let answer = first
     try {
       while (answer.taken.length === 0) {
@@ -134,6 +138,7 @@ export class Queues {
         await this.waiting.wait(waiter, Math.min(untilMs, loop.nowMs() + parkMs))
         answer = { ...answer, hasMore: true }
         if (waiter.isEnded || caller.isClosed || context.isStopping() || loop.nowMs() >= untilMs) break
+        if (names.some(isRecreated)) break
         admission.rights.enforce(caller, takeRow, take.group)
         this.requireTopics(caller, take)
         answer = await this.ask(caller, { ...take, settlements: [] }, this.waiting.id)

@@ -8,6 +8,7 @@
  *   Whoever finds that mark appends the job unless it is there, and then the mark that covers the letter.
  */
 import { textOfUtf8 } from '#core/base/bytes/utf8.js'
+import { requireLevel } from '#core/cluster/metadata/feature-level.js'
 import type { TopicImage } from '#core/cluster/metadata/metadata-image.js'
 import type { Asked } from '#core/coordinators/share/messages.js'
 import type { RecordReader } from '#core/storage/log/record-batch.js'
@@ -75,6 +76,7 @@ export class Redrive {
   async authorize(): Promise<void> {
     const { services, caller } = this
     const { admission } = services
+    requireLevel(services.context.cluster.image(), 11, 'sending dead letters back')
     const { topic: letterTopic } = this.pending.place
     const requireWritable = (topic: TopicImage): void =>
       admission.requireWritable({ kind: 'addToTransaction', topic, principal: caller.principal })

@@ -6,7 +6,7 @@
 import { writeInt64 } from '#core/base/bytes/int64.js'
 import { BatchLayout } from './record-batch.js'
 
-/** In the leader epoch field, like a SequenceMark. Brokers before release 0.28 ignore it. */
+/** In the leader epoch field, like a SequenceMark. It needs feature level 11. */
 export const guardMark = -4
 
 /** Marks a finished batch. The writer has read the partition up to `readOffset`. Its refusal is KEY_CHANGED. */

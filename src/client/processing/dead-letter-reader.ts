@@ -3,7 +3,7 @@
  * sends them back.
  * Runs on: main thread of clients, browsers. Touches: consumers of its own.
  *
- * A letter is pending until a mark covers it; see dead-letter-headers.ts. A record that fails again becomes a new letter.
+ * A letter is pending until a mark covers it; see dead-letter-headers.ts. A record that fails again gets a new letter.
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { queueLimits } from '#core/base/config/queue-limits.js'
@@ -119,12 +119,14 @@ export async function deadLetterTopicsOf(
 }
 
 export async function hasDeadLetters(client: ReadingClient, topic: string, signal?: AbortSignal): Promise<boolean> {
-  for await (const record of client.consumer({ topic, from: { last: 1 }, untilEnd: true, signal }).records()) {
+  let isLetter = false
+  // The last offsets may be taken by the markers of transactions.
+  for await (const record of client.consumer({ topic, from: { last: 16 }, untilEnd: true, signal }).records()) {
     const origin = record.header(`${deadLetterPrefix}topic`)
     // Someone may have copied a letter back to its original topic, headers and all.
-    return origin !== undefined && new TextDecoder().decode(origin) !== topic
+    isLetter = origin !== undefined && new TextDecoder().decode(origin) !== topic
   }
-  return false
+  return isLetter
 }
 
 /** Yields the pending letters, in order within each partition. Copy a record if you keep it. */
