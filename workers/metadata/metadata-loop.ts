@@ -68,7 +68,7 @@ export class MetadataLoop {
       this.node.propose(token, command)
     } catch (error) {
       const refusal = StreamBusError.from(error)
-      this.refuse(token, { ...refusal, message: messageWithRemedy(refusal) })
+      this.refuse(token, { code: refusal.code, message: messageWithRemedy(refusal), ...reasonFieldsOf(refusal) })
     }
   }
 
