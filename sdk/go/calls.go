@@ -17,6 +17,7 @@ import (
 
 const (
 	callTimeout     = 30 * time.Second
+	redriveTimeout  = time.Minute
 	deliveryTimeout = 2 * time.Minute
 )
 
@@ -25,6 +26,8 @@ func invoke[Response any](ctx context.Context, c *connection, method string, req
 	limit := callTimeout
 	if end, ok := request.(*pb.EndTransactionRequest); ok && end.Commit {
 		limit = deliveryTimeout
+	} else if _, ok := request.(*pb.RedriveQueueRequest); ok {
+		limit = redriveTimeout
 	}
 	ctx, cancel := context.WithTimeoutCause(ctx, limit, timeoutError(limit))
 	defer cancel()

@@ -11,6 +11,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
+	"errors"
 	"log/slog"
 	"os"
 	"regexp"
@@ -24,6 +25,7 @@ const Version = "0.27.0"
 type Client struct {
 	conn     *connection
 	producer *producer
+	queues   openQueues
 }
 
 // An Option configures [Connect].
@@ -128,7 +130,7 @@ func Connect(ctx context.Context, addresses string, options ...Option) (*Client,
 	if err != nil {
 		return nil, err
 	}
-	return &Client{conn, newProducer(conn, "")}, nil
+	return &Client{conn: conn, producer: newProducer(conn, "")}, nil
 }
 
 // Send stores a record and returns its place. It retries until [WithSendTimeout] runs out, and concurrent calls share
@@ -147,8 +149,34 @@ func (c *Client) SendAsync(ctx context.Context, topic string, record Record) *Pe
 // Only one caller gets that failure, so goroutines that share a client should use [Pending.Wait] instead.
 func (c *Client) Flush(ctx context.Context) error { return c.producer.flush(ctx) }
 
-// Close flushes and disconnects. Other calls in progress end with [ErrClosed], so stop consumers first.
-func (c *Client) Close() error {
+// Close stops the client's workers and consumers, and waits for their handlers, which can still use the client. Then it
+// flushes and disconnects. Those calls and all others in progress end with [ErrClosed].
+//
+// On a handler's own goroutine, Close only flushes, and the rest follows in the background. Don't wait in a handler
+// for another goroutine that calls it.
+func (c *Client) Close() error { return c.Shutdown(context.Background()) }
+
+// Shutdown is [Client.Close] with a limit on the wait for handlers. When the context ends, the jobs' contexts end too,
+// and the unfinished jobs and records go back without losing an attempt. It then flushes and disconnects as usual, and
+// its error includes that of the context.
+func (c *Client) Shutdown(ctx context.Context) error {
+	switch {
+	case !c.conn.runners.stopAll():
+		return c.disconnect()
+	case inHandler():
+		go func() {
+			_ = c.conn.runners.wait(ctx)
+			_ = c.disconnect() // the producer has logged each failure
+		}()
+		return c.Flush(context.Background())
+	}
+	if late := c.conn.runners.wait(ctx); late != nil {
+		return errors.Join(late, c.disconnect())
+	}
+	return c.disconnect()
+}
+
+func (c *Client) disconnect() error {
 	defer c.conn.brokers.close()
 	return c.producer.close(context.Background())
 }

@@ -28,6 +28,7 @@ type connection struct {
 	tls     credentials.TransportCredentials // nil without TLS
 	brokers brokerList
 	tokens  tokenSource
+	runners *runners
 	logger  *slog.Logger
 	outage  atomic.Bool // a retry was logged, and no broker has answered since
 	heardAt atomic.Pointer[time.Time]

@@ -33,7 +33,7 @@ func (e permanentError) Unwrap() error { return e.error }
 
 // Consume joins a group and passes each record to the handler: at least once, and in order within a partition.
 // It reconnects for as long as it takes. When the context ends, it waits for running handlers, commits, leaves the
-// group and returns nil.
+// group and returns nil. After [Client.Close] it does the same, and returns [ErrClosed].
 func (c *Client) Consume(
 	ctx context.Context, group string, topics []string, handler Handler, options ...ConsumeOption,
 ) error {
@@ -54,7 +54,7 @@ func recordByRecord(handle func(context.Context, *lease, *pb.Record) error) turn
 		end := uptime() + turnLength
 		for i, record := range records {
 			// When the consumer stops, its context ends a moment before those of the leases.
-			if l.ctx.Err() != nil || ctx.Err() != nil || uptime() > end {
+			if l.ctx.Err() != nil || l.call.member.isStopping() || uptime() > end {
 				return i, nil
 			}
 			if err := handle(ctx, l, record); err != nil {
@@ -102,18 +102,39 @@ func newMember(conn *connection, group string, topics []string, options []Consum
 }
 
 func (m *member) run(ctx context.Context, turn turn) error {
-	m.ctx, m.stop = context.WithCancel(ctx)
 	m.turn = turn
+	return m.conn.runners.run(ctx, m.stayJoined)
+}
+
+func (m *member) stayJoined(ctx context.Context) error {
+	m.ctx, m.stop = context.WithCancel(ctx)
 	err := m.conn.retry(m.ctx, "consume "+m.join.Group, m.call)
 	if m.ctx.Err() != nil {
 		err = nil
 	}
 	m.stop()
 	m.unassignAll(nil)
-	m.workers.Wait()
-	close(m.failure)
-	return cmp.Or(err, <-m.failure)
+	m.awaitHandlers()
+	select {
+	case failure := <-m.failure:
+		return cmp.Or(err, failure)
+	default:
+		return err
+	}
 }
+
+// awaitHandlers gives up at the time limit of [Client.Shutdown].
+func (m *member) awaitHandlers() {
+	returned := make(chan struct{})
+	go func() {
+		defer close(returned)
+		m.workers.Wait()
+	}()
+	_ = await(m.conn.runners.overdue, returned)
+}
+
+// isStopping also covers the moment between the client's close and the end of the member's context.
+func (m *member) isStopping() bool { return m.ctx.Err() != nil || m.conn.runners.stopping.Err() != nil }
 
 func (m *member) joinRequest() *pb.ConsumeRequest {
 	join := proto.CloneOf(m.join)

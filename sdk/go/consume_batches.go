@@ -27,7 +27,7 @@ func (c *Client) ConsumeBatches(
 		return usageError("Pass a function.", "the handler is nil")
 	}
 	return m.run(ctx, func(ctx context.Context, l *lease, records []*pb.Record) (int, error) {
-		for count := min(len(records), m.maxBatch); l.ctx.Err() == nil; count /= 2 {
+		for count := min(len(records), m.maxBatch); l.ctx.Err() == nil && !m.isStopping(); count /= 2 {
 			m.busy.Store(l, uptime())
 			err := l.handleBatch(ctx, handler, records[:count])
 			if err == nil {

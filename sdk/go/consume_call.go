@@ -65,12 +65,12 @@ func (m *member) call(ctx context.Context, try *attempt) (err error) {
 			stopping = nil
 			m.unassignAll(c)
 			go func() {
-				m.workers.Wait()
+				m.awaitHandlers()
 				close(stopped)
 			}()
 		case <-stopped:
 			silence.Reset(leaveTimeout)
-			err := c.stream.CloseSend()
+			err := c.closeSend()
 			for response := range in.responses {
 				c.warn(response.GetWarning())
 			}
@@ -149,6 +149,18 @@ func (c *consumeCall) enlist(request *pb.ConsumeRequest_Enlist) error {
 	case <-c.ctx.Done():
 	}
 	return context.Cause(c.ctx)
+}
+
+// closeSend first acknowledges for abandoned handlers, whose leases can't do that any more.
+func (c *consumeCall) closeSend() error {
+	for _, l := range c.leases {
+		if !l.dropped.Load() {
+			l.acknowledgeProgress()
+		}
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.stream.CloseSend()
 }
 
 func (c *consumeCall) send(request *pb.ConsumeRequest) {

@@ -107,7 +107,7 @@ func (r *GroupRecord) lend(body func(*GroupRecord) bool, stop func()) (goesOn bo
 			stop()
 		}
 	}()
-	goesOn = body(r)
+	asHandler(func() { goesOn = body(r) })
 	r.decided.Do(func() {
 		if !goesOn {
 			r.outcome = errLoopLeft

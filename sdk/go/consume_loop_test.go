@@ -151,7 +151,7 @@ func TestFinalErrorLosesThePartitions(t *testing.T) {
 	ctx, f := setUp(t)
 	topic := f.topic(1, "a")
 	var lost []TopicPartition
-	err := f.Consume(ctx, topic, []string{topic}, func(context.Context, *Received) error { return f.Close() },
+	err := f.Consume(ctx, topic, []string{topic}, func(context.Context, *Received) error { return f.disconnect() },
 		OnLost(func(_ context.Context, p TopicPartition) error {
 			lost = append(lost, p)
 			return nil

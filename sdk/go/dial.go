@@ -42,6 +42,7 @@ func dial(ctx context.Context, list string, settings *config) (*connection, erro
 	}
 	c := &connection{
 		config:  settings,
+		runners: newRunners(),
 		brokers: brokerList{done: make(chan struct{})},
 		tokens:  tokenSource{fetch: settings.token, fetching: make(semaphore, 1)},
 		logger:  cmp.Or(settings.logger, slog.Default()),

@@ -146,10 +146,11 @@ func (m *member) unassignAll(call *consumeCall) {
 func (m *member) guard(ctx context.Context, name string, function func() error) (err error) {
 	defer func() {
 		if cause := recover(); cause != nil {
-			err = fmt.Errorf("panic: %v", cause)
+			err = fmt.Errorf("panic: %s", reasonOf(cause))
 			m.conn.logger.ErrorContext(ctx, "streambus: "+name+" panicked",
 				"group", m.join.Group, "error", err, "stack", string(debug.Stack()))
 		}
 	}()
-	return function()
+	asHandler(func() { err = function() })
+	return err
 }

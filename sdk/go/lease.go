@@ -2,9 +2,6 @@ package streambus
 
 import (
 	"context"
-	"errors"
-	"fmt"
-	"strings"
 	"sync"
 	"sync/atomic"
 
@@ -146,14 +143,14 @@ func (l *lease) process() *pb.ConsumeRequest_Nack {
 
 // nack returns nil while the consumer is stopping, since that may be what made the handler fail.
 func (l *lease) nack(record *pb.Record, err error) *pb.ConsumeRequest_Nack {
-	if _, counts := err.(loopFailure); !counts && l.call.member.ctx.Err() != nil {
+	if _, counts := err.(loopFailure); !counts && l.call.member.isStopping() {
 		return nil
 	}
 	m := l.call.member
 	m.conn.logger.WarnContext(m.ctx, "streambus: a record has failed", "group", m.join.Group,
 		"topic", l.grant.Topic, "partition", l.grant.Partition, "offset", record.Offset, "error", err)
-	_, permanent := errors.AsType[permanentError](err)
-	reason := strings.ToValidUTF8(fmt.Sprintf("%.1000s", fmt.Sprint(err)), "?")
+	_, permanent := markOf[permanentError](err)
+	reason := reasonOf(err)
 	return &pb.ConsumeRequest_Nack{Lease: l.grant.Id, Offset: record.Offset, Reason: reason, Permanent: permanent}
 }
 

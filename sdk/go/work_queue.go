@@ -3,9 +3,10 @@ package streambus
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
-	"sync/atomic"
+	"sync"
 	"time"
 
 	"google.golang.org/grpc/codes"
@@ -19,7 +20,30 @@ type Queue struct {
 	client      *Client
 	name, topic string
 	partitions  int
-	opened      atomic.Pointer[pb.OpenQueueResponse]
+}
+
+const maxOpenQueues = 1000
+
+// openQueues has the longest delay of each queue that a client has opened, so that all handles share it.
+type openQueues struct {
+	mu        sync.Mutex
+	maxDelays map[[2]string]time.Duration // by name and topic
+}
+
+func (o *openQueues) allows(q *Queue, delay time.Duration) bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	limit, ok := o.maxDelays[[2]string{q.name, q.topic}]
+	return ok && delay <= limit
+}
+
+func (o *openQueues) remember(q *Queue, limit time.Duration) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.maxDelays == nil || len(o.maxDelays) >= maxOpenQueues {
+		o.maxDelays = map[[2]string]time.Duration{}
+	}
+	o.maxDelays[[2]string{q.name, q.topic}] = limit
 }
 
 // A QueueOption configures [Client.Queue].
@@ -34,7 +58,7 @@ func WithPartitionCount(n int) QueueOption { return func(q *Queue) { q.partition
 // An AddOption delays a job, by up to 366 days. If there are several, the last one counts.
 type AddOption func(now time.Time) (due time.Time)
 
-// After makes a job wait this long.
+// After makes a job wait this long. A negative duration means now.
 func After(d time.Duration) AddOption { return func(now time.Time) time.Time { return now.Add(d) } }
 
 // At makes a job wait until this time. A time in the past means now.
@@ -64,7 +88,19 @@ type QueueInfo struct {
 	Warnings   []string
 }
 
-// Queue returns a handle for a work queue. Keep it, because its first job makes one more call.
+// RedriveOptions configure [Queue.Redrive].
+type RedriveOptions struct {
+	Filter  string // only the letters that match; see docs/using/filters.md
+	ToTopic bool   // if the topic has deleted a letter's job, add the letter's copy as a new job
+}
+
+// Redriven counts the letters of [Queue.Redrive].
+type Redriven struct {
+	Sent    int // sent back by this call
+	Missing int // left in place, because the topic has deleted their jobs
+}
+
+// Queue returns a handle for a work queue. Handles are cheap, and need no closing.
 func (c *Client) Queue(name string, options ...QueueOption) *Queue {
 	q := &Queue{client: c, name: name, topic: name, partitions: 1}
 	for _, option := range options {
@@ -84,30 +120,39 @@ func (q *Queue) Add(ctx context.Context, job Record, options ...AddOption) (id s
 		return "", usageError("Leave it out, or pass it to At.", "a delayed job has the time %v", job.Time)
 	}
 	delay := due.Sub(now)
-	// The topic may have been given a longer limit since.
-	opened := q.opened.Load()
-	if opened == nil || delay > maxDelay(opened) {
-		if opened, err = q.open(ctx, &pb.OpenQueueRequest{}); err != nil {
-			return "", err
-		}
-		q.opened.Store(opened)
-	}
-	if delay > maxDelay(opened) {
-		return "", newError(codes.InvalidArgument, "INVALID_TIMESTAMP", "Set the topic's delay.max.ms, up to 366d.",
-			"the job's delay is %v, but topic %s allows %v", delay, q.topic, maxDelay(opened))
-	}
 	if delay > 0 {
 		job.Time, job.Headers = due, append(slices.Clip(job.Headers), Header{"streambus-delay", []byte{}})
 	}
+	// The topic may have been given a longer limit since. The broker enforces a shorter one.
+	if !q.client.queues.allows(q, delay) {
+		return q.openAndSend(ctx, job, delay)
+	}
+	if id, err = q.send(ctx, job); errors.Is(err, ErrTopicNotFound) {
+		return q.openAndSend(ctx, job, delay)
+	}
+	return id, err
+}
+
+func (q *Queue) openAndSend(ctx context.Context, job Record, delay time.Duration) (id string, err error) {
+	opened, err := q.open(ctx, &pb.OpenQueueRequest{})
+	if err != nil {
+		return "", err
+	}
+	limit := time.Duration(opened.MaxDelayMs) * time.Millisecond
+	q.client.queues.remember(q, limit)
+	if delay > limit {
+		return "", newError(codes.InvalidArgument, "INVALID_TIMESTAMP", "Set the topic's delay.max.ms, up to 366d.",
+			"the job's delay is %v, but topic %s allows %v", delay, q.topic, limit)
+	}
+	return q.send(ctx, job)
+}
+
+func (q *Queue) send(ctx context.Context, job Record) (id string, err error) {
 	place, err := q.client.Send(ctx, q.topic, job)
 	if err != nil {
 		return "", err
 	}
 	return fmt.Sprintf("%d:%d", place.Partition, place.Offset), nil
-}
-
-func maxDelay(opened *pb.OpenQueueResponse) time.Duration {
-	return time.Duration(opened.MaxDelayMs) * time.Millisecond
 }
 
 func (q *Queue) open(ctx context.Context, request *pb.OpenQueueRequest) (*pb.OpenQueueResponse, error) {
@@ -131,6 +176,20 @@ func (q *Queue) Why(ctx context.Context, id string) (Explanation, error) {
 		explanation.Time = time.UnixMilli(*r.AtMs)
 	}
 	return explanation, nil
+}
+
+// Redrive sends the queue's dead letters back. Each goes back once, whoever calls and however often. After an error,
+// the counts say how far it got.
+func (q *Queue) Redrive(ctx context.Context, options RedriveOptions) (Redriven, error) {
+	request := &pb.RedriveQueueRequest{Queue: q.name, Filter: options.Filter, ToTopic: options.ToTopic}
+	for total := (Redriven{}); ; {
+		r, err := invoke[pb.RedriveQueueResponse](ctx, q.client.conn, pb.QueueService_RedriveQueue_FullMethodName,
+			request)
+		total.Sent, total.Missing = total.Sent+int(r.GetSent()), total.Missing+int(r.GetMissing())
+		if request.After = r.GetNext(); request.After == "" {
+			return total, err
+		}
+	}
 }
 
 // Describe returns the queue's counts and settings, or [ErrGroupNotFound] before its first use.

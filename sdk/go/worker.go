@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"runtime/debug"
 	"strconv"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -21,6 +20,7 @@ import (
 const (
 	lockTime       = 10 * time.Second // the jobs of a worker that has died go to another after this time
 	renewalTime    = 2 * time.Second
+	reopenPause    = 200 * time.Millisecond
 	takeWait       = 10 * time.Second
 	graceMs        = 5000 // the broker ends an attempt only if the worker fails to
 	jobsPerRequest = 1000
@@ -34,7 +34,7 @@ type Job struct {
 }
 
 // A JobHandler does a job. If it returns an error or panics, the job is tried again; see [Permanent] and [RetryAfter].
-// Its context ends at the timeout, but not when the worker stops.
+// Its context ends at the timeout, and at the limit of [Client.Shutdown], but not when the worker merely stops.
 type JobHandler func(ctx context.Context, job *Job) error
 
 // WorkOptions configure [Queue.Work]. The broker stores order, attempts, backoff and dead letters for all workers of
@@ -83,7 +83,8 @@ func (o WorkOptions) settings() map[string]string {
 }
 
 // Work passes each job to the handler, at least once. It reconnects for as long as it takes. When the context ends, it
-// waits for running handlers, reports their outcomes, leaves the queue and returns nil.
+// waits for running handlers, reports their outcomes, leaves the queue and returns nil. After [Client.Close] it does
+// the same, and returns [ErrClosed].
 func (q *Queue) Work(ctx context.Context, handler JobHandler, options WorkOptions) error {
 	var v validator
 	options.Concurrency, options.Timeout = cmp.Or(options.Concurrency, 1), cmp.Or(options.Timeout, 5*time.Minute)
@@ -96,20 +97,11 @@ func (q *Queue) Work(ctx context.Context, handler JobHandler, options WorkOption
 	case options.Concurrency < 1 || options.Concurrency > maxConcurrency:
 		return usageError("Use 1 to 4000.", "the concurrency is %d", options.Concurrency)
 	}
-	opened, err := persist(ctx, func() (*pb.OpenQueueResponse, error) {
-		return q.open(ctx, &pb.OpenQueueRequest{Worker: true, Settings: options.settings()})
-	})
-	if opened == nil {
-		return err
-	}
 	w := &worker{
 		queue: q, conn: q.client.conn, id: "go-" + rand.Text(), handler: handler, options: options,
 		finished: make(chan *pb.Settlement, options.Concurrency), freed: make(chan struct{}, 1),
 	}
-	if opened.Warning != nil {
-		w.warn(opened.Warning.Message, "remedy", opened.Warning.Remedy)
-	}
-	return w.run(ctx)
+	return w.conn.runners.run(ctx, w.run)
 }
 
 // persist repeats a call that times out. It returns neither a response nor an error if the context ends first.
@@ -127,30 +119,52 @@ func persist[Response any](ctx context.Context, call func() (*Response, error)) 
 
 // A worker is one run of [Queue.Work]. A job keeps its place in the concurrency until the broker has its outcome.
 type worker struct {
-	queue    *Queue
-	conn     *connection
-	id       string
-	handler  JobHandler
-	options  WorkOptions
-	running  sync.WaitGroup
-	held     atomic.Int64 // jobs that are taken and not settled
-	finished chan *pb.Settlement
-	freed    chan struct{}
+	queue     *Queue
+	conn      *connection
+	id        string
+	handler   JobHandler
+	options   WorkOptions
+	running   sync.WaitGroup
+	held      atomic.Int64 // jobs that are taken and not settled
+	repeating atomic.Bool  // a take is being repeated, so the worker may have locks beyond those
+	proof     lockProof
+	finished  chan *pb.Settlement
+	freed     chan struct{}
+}
+
+func (w *worker) open(ctx context.Context) (ok bool, err error) {
+	opened, err := persist(ctx, func() (*pb.OpenQueueResponse, error) {
+		return w.queue.open(ctx, &pb.OpenQueueRequest{Worker: true, Settings: w.options.settings()})
+	})
+	if warning := opened.GetWarning(); warning != nil {
+		w.warn(warning.Message, "remedy", warning.Remedy)
+	}
+	return opened != nil, err
+}
+
+func isMissing(err error) bool {
+	return errors.Is(err, ErrTopicNotFound) || errors.Is(err, ErrGroupNotFound)
 }
 
 func (w *worker) run(ctx context.Context) error {
+	if ok, err := w.open(ctx); !ok {
+		return err
+	}
 	lasting := context.WithoutCancel(ctx)
 	calls, abandon := context.WithCancel(lasting)
 	defer abandon()
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
+	jobs, cancelJobs := context.WithCancel(lasting)
+	defer cancelJobs()
+	defer context.AfterFunc(w.conn.runners.overdue, cancelJobs)()
 	settled := make(chan error, 1)
 	go w.renew(calls)
 	go func() {
 		defer stop()
 		settled <- w.settle(calls)
 	}()
-	err := w.take(ctx, lasting)
+	err := w.takeAll(ctx, jobs)
 	w.running.Wait()
 	close(w.finished)
 	// After this time the locks have run out anyway.
@@ -158,7 +172,7 @@ func (w *worker) run(ctx context.Context) error {
 	return cmp.Or(err, <-settled)
 }
 
-func (w *worker) take(ctx, lasting context.Context) error {
+func (w *worker) takeAll(ctx, jobs context.Context) error {
 	for number := uint32(1); ; number = max(number+1, 1) {
 		for int(w.held.Load()) >= w.options.Concurrency {
 			if await(ctx, w.freed) != nil {
@@ -170,45 +184,83 @@ func (w *worker) take(ctx, lasting context.Context) error {
 			MaxJobs: uint32(min(w.options.Concurrency-int(w.held.Load()), jobsPerRequest)),
 			WaitMs:  uint32(takeWait.Milliseconds()), LockMs: uint32(lockTime.Milliseconds()),
 		}
-		response, err := persist(ctx, func() (*pb.TakeJobsResponse, error) {
-			return invoke[pb.TakeJobsResponse](ctx, w.conn, pb.QueueService_TakeJobs_FullMethodName, request)
-		})
-		// Leaving gives back what has arrived too late.
-		if err != nil || ctx.Err() != nil {
+		taken, err := w.take(ctx, request)
+		if err != nil {
 			return err
 		}
-		w.held.Add(int64(len(response.Jobs)))
-		for _, job := range response.Jobs {
-			w.running.Go(func() { w.finished <- w.attempt(lasting, job) })
+		w.held.Add(int64(len(taken)))
+		stopped := ctx.Err() != nil || w.conn.runners.stopping.Err() != nil
+		for _, job := range taken {
+			if stopped {
+				w.finished <- giveBack(job)
+			} else {
+				w.running.Go(func() { w.finished <- w.attempt(jobs, job) })
+			}
+		}
+		if stopped {
+			return nil
 		}
 	}
 }
 
-func (w *worker) attempt(ctx context.Context, taken *pb.Job) *pb.Settlement {
-	ctx, cancel := context.WithTimeout(ctx, w.options.Timeout)
+// take repeats the request if its answer may be old, as after a freeze. The broker then returns only the jobs that
+// the worker still has. Renewals during the repeat let even a slow answer pass.
+func (w *worker) take(ctx context.Context, request *pb.TakeJobsRequest) ([]*pb.Job, error) {
+	defer w.repeating.Store(false)
+	for ctx.Err() == nil {
+		w.proof.beginTake()
+		response, err := persist(ctx, func() (*pb.TakeJobsResponse, error) {
+			return invoke[pb.TakeJobsResponse](ctx, w.conn, pb.QueueService_TakeJobs_FullMethodName, request)
+		})
+		if isMissing(err) {
+			_ = await(ctx, time.After(reopenPause))
+			_, err = w.open(ctx)
+		}
+		if len(response.GetJobs()) == 0 || w.proof.isFresh() {
+			return response.GetJobs(), err
+		}
+		w.repeating.Store(true)
+	}
+	return nil, nil
+}
+
+func giveBack(taken *pb.Job) *pb.Settlement {
+	return &pb.Settlement{Receipt: taken.Receipt, Outcome: pb.Settlement_OUTCOME_GIVE_BACK}
+}
+
+func (w *worker) attempt(jobs context.Context, taken *pb.Job) *pb.Settlement {
+	ctx, cancel := context.WithTimeout(jobs, w.options.Timeout)
 	defer cancel()
 	job := &Job{newReceived(w.queue.topic, taken.Partition, taken.Record), taken.Id}
 	job.Attempt = int(taken.Attempt)
 	result := make(chan error, 1)
-	go func() { result <- w.handle(ctx, job) }()
+	go func() {
+		err := errors.New("the handler called runtime.Goexit")
+		defer func() { result <- err }()
+		err = w.handle(ctx, job)
+	}()
 	var err error
 	select {
 	case err = <-result:
 	case <-ctx.Done():
-		err = ctx.Err()
+		if err = ctx.Err(); len(result) > 0 {
+			err = <-result
+		}
 	}
-	if err == nil {
+	switch {
+	case err == nil:
 		return &pb.Settlement{Receipt: taken.Receipt, Outcome: pb.Settlement_OUTCOME_DONE}
-	}
-	if ctx.Err() != nil {
+	case jobs.Err() != nil:
+		w.warn("the time to close has run out, so a job goes back", "id", taken.Id)
+		return giveBack(taken)
+	case ctx.Err() != nil:
 		err = fmt.Errorf("the job took longer than its timeout of %v: %w", w.options.Timeout, err)
 	}
 	w.warn("a job has failed", "id", taken.Id, "attempt", taken.Attempt, "error", err)
-	reason := strings.ToValidUTF8(fmt.Sprintf("%.1000s", fmt.Sprint(err)), "?")
-	settlement := &pb.Settlement{Receipt: taken.Receipt, Outcome: pb.Settlement_OUTCOME_RETRY, Reason: reason}
-	if _, ok := errors.AsType[permanentError](err); ok {
+	settlement := &pb.Settlement{Receipt: taken.Receipt, Outcome: pb.Settlement_OUTCOME_RETRY, Reason: reasonOf(err)}
+	if _, ok := markOf[permanentError](err); ok {
 		settlement.Outcome = pb.Settlement_OUTCOME_REJECT
-	} else if later, ok := errors.AsType[laterError](err); ok {
+	} else if later, ok := markOf[laterError](err); ok {
 		settlement.DelayMs = new(uint32(later.delay.Milliseconds()))
 	}
 	return settlement
@@ -223,11 +275,12 @@ func (w *worker) handle(ctx context.Context, job *Job) (err error) {
 	}
 	defer func() {
 		if cause := recover(); cause != nil {
-			err = fmt.Errorf("panic: %v", cause)
+			err = fmt.Errorf("panic: %s", reasonOf(cause))
 			w.warn("the handler panicked", "error", err, "stack", string(debug.Stack()))
 		}
 	}()
-	return w.handler(ctx, job)
+	asHandler(func() { err = w.handler(ctx, job) })
+	return err
 }
 
 // settle reports outcomes, one request at a time. After the last one, it leaves the queue.
@@ -248,6 +301,10 @@ func (w *worker) settle(ctx context.Context) error {
 		if len(response.GetStale()) > 0 || (response == nil && !request.Leave) {
 			w.warn("the broker has not confirmed some finished jobs, so they may run again")
 		}
+		// The jobs of a deleted queue are gone, and the next take opens it again.
+		if isMissing(err) {
+			response, err = &pb.SettleJobsResponse{}, nil
+		}
 		if response == nil || request.Leave {
 			return err
 		}
@@ -261,8 +318,13 @@ func (w *worker) renew(ctx context.Context) {
 	timeoutMs := uint32(w.options.Timeout.Milliseconds()) + graceMs
 	request := &pb.RenewJobsRequest{Queue: w.queue.name, Worker: w.id, TimeoutMs: timeoutMs}
 	for await(ctx, time.After(renewalTime)) == nil {
-		if w.held.Load() > 0 {
-			_, _ = invoke[pb.RenewJobsResponse](ctx, w.conn, pb.QueueService_RenewJobs_FullMethodName, request)
+		if w.held.Load() == 0 && !w.repeating.Load() {
+			continue
+		}
+		sentAt := wallClock()
+		_, err := invoke[pb.RenewJobsResponse](ctx, w.conn, pb.QueueService_RenewJobs_FullMethodName, request)
+		if err == nil {
+			w.proof.renewed(sentAt)
 		}
 	}
 }

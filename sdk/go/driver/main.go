@@ -23,7 +23,7 @@ import (
 
 var argumentCounts = map[string]int{
 	"produce": 1, "subscribe": 1, "consume": 4, "consume-batches": 4, "iterate": 2,
-	"transform": 5, "bench": 3, "bench-kafka": 3, "add": 1, "work": 3,
+	"transform": 5, "bench": 3, "bench-kafka": 3, "add": 1, "work": 3, "redrive": 2,
 }
 
 func main() {
@@ -63,14 +63,22 @@ func run(ctx context.Context, command, servers string, args []string) error {
 		return subscribe(untilEndOfInput(ctx), client, args[0])
 	case "consume":
 		work := time.Duration(number(args[3])) * time.Millisecond
-		return client.Consume(untilEndOfInput(ctx), args[0], args[1:2], report(work), retries(args[2])...)
+		return untilStopped(ctx, client, func(ctx context.Context) error {
+			return client.Consume(ctx, args[0], args[1:2], report(client, work), retries(args[2])...)
+		})
 	case "consume-batches":
 		options := append(retries(args[2]), streambus.WithMaxBatch(number(args[3])))
 		return client.ConsumeBatches(untilEndOfInput(ctx), args[0], args[1:2], reportBatch, options...)
 	case "add":
-		return addJobs(ctx, client.Queue(args[0]))
+		return addJobs(ctx, client, args[0])
 	case "work":
-		return work(untilEndOfInput(ctx), client.Queue(args[0]), number(args[1]), number(args[2]))
+		return untilStopped(ctx, client, func(ctx context.Context) error {
+			return work(ctx, client, args[0], number(args[1]), number(args[2]))
+		})
+	case "redrive":
+		redriven, err := client.Queue(args[0]).Redrive(ctx, streambus.RedriveOptions{Filter: args[1]})
+		fmt.Println("redriven", redriven.Sent, redriven.Missing)
+		return err
 	case "iterate":
 		return iterate(untilEndOfInput(ctx), client, args[0], args[1])
 	case "transform":
@@ -134,13 +142,16 @@ func iterate(ctx context.Context, client *streambus.Client, group, topic string)
 	return nil
 }
 
-func report(work time.Duration) streambus.Handler {
+func report(client *streambus.Client, work time.Duration) streambus.Handler {
 	return func(_ context.Context, r *streambus.Received) error {
 		show("begin", r)
 		if string(r.Value) == "crash" {
 			os.Exit(3)
 		}
 		time.Sleep(work)
+		if err := obey(client, r); err != nil {
+			return err
+		}
 		if err := refusePoison(r); err != nil {
 			return err
 		}
@@ -194,6 +205,50 @@ func untilEndOfInput(ctx context.Context) context.Context {
 	}()
 	return ctx
 }
+
+// untilStopped ends the context at the end of the input, or closes the client if DRIVER_CLOSE_MS says so.
+func untilStopped(ctx context.Context, client *streambus.Client, run func(context.Context) error) error {
+	ended := untilEndOfInput(ctx)
+	if ms := os.Getenv("DRIVER_CLOSE_MS"); ms == "" {
+		ctx = ended
+	} else {
+		context.AfterFunc(ended, func() {
+			limit, cancel := context.WithTimeout(ctx, time.Duration(number(ms))*time.Millisecond)
+			defer cancel()
+			_ = client.Shutdown(limit)
+		})
+	}
+	if err := run(ctx); !errors.Is(err, streambus.ErrClosed) {
+		return err
+	}
+	return nil
+}
+
+// obey does what the values "close", "forward", "hang" and "wrapped" ask for.
+func obey(client *streambus.Client, r *streambus.Received) error {
+	switch string(r.Value) {
+	case "close":
+		if err := client.Close(); err != nil {
+			return err
+		}
+		fallthrough
+	case "forward":
+		time.Sleep(300 * time.Millisecond)
+		_, err := client.Send(context.Background(), "results", streambus.Record{Value: r.Value})
+		return err
+	case "hang":
+		time.Sleep(time.Hour)
+	case "wrapped":
+		return silentError{errors.Join(errors.New("the disk is full"))}
+	}
+	return nil
+}
+
+type silentError struct{ cause error }
+
+func (silentError) Error() string { return "" }
+
+func (e silentError) Unwrap() error { return e.cause }
 
 func nameOf(err error) string {
 	if failure, ok := errors.AsType[*streambus.Error](err); ok {

@@ -13,11 +13,15 @@ import (
 	streambus "streambus.example/streambus.git/sdk/go"
 )
 
-func addJobs(ctx context.Context, queue *streambus.Queue) error {
+func addJobs(ctx context.Context, client *streambus.Client, name string) error {
 	for input := bufio.NewScanner(os.Stdin); input.Scan(); {
 		words := strings.Fields(input.Text())
 		ms, isTime := strings.CutPrefix(words[2], "@")
-		when := streambus.After(time.Duration(number(ms)) * time.Millisecond)
+		delay, err := time.ParseDuration(ms + "ms")
+		if err != nil {
+			return err
+		}
+		queue, when := client.Queue(name), streambus.After(delay)
 		if isTime {
 			when = streambus.At(time.UnixMilli(int64(number(ms))))
 		}
@@ -33,19 +37,20 @@ func addJobs(ctx context.Context, queue *streambus.Queue) error {
 		}
 		fmt.Println("added", id, why.Reason)
 	}
-	info, err := queue.Describe(ctx)
+	info, err := client.Queue(name).Describe(ctx)
 	fmt.Println("unfinished", info.Waiting+info.Delayed)
 	return err
 }
 
-func work(ctx context.Context, queue *streambus.Queue, concurrency, timeoutMs int) error {
-	return queue.Work(ctx, doJob, streambus.WorkOptions{
+func work(ctx context.Context, client *streambus.Client, name string, concurrency, timeoutMs int) error {
+	handler := func(_ context.Context, job *streambus.Job) error { return doJob(client, job) }
+	return client.Queue(name).Work(ctx, handler, streambus.WorkOptions{
 		Concurrency: concurrency, Timeout: time.Duration(timeoutMs) * time.Millisecond, OrderByKey: true,
 		Attempts: 3, MinBackoff: 10 * time.Millisecond, MaxBackoff: 50 * time.Millisecond, DeadLetters: "dead",
 	})
 }
 
-func doJob(_ context.Context, job *streambus.Job) error {
+func doJob(client *streambus.Client, job *streambus.Job) error {
 	value := string(job.Value)
 	fmt.Println("begin", job.ID, job.Attempt, string(job.Key), value)
 	switch value {
@@ -56,7 +61,10 @@ func doJob(_ context.Context, job *streambus.Job) error {
 	case "later":
 		return streambus.RetryAfter(errors.New("the job is early"), time.Hour)
 	}
-	if ms, err := strconv.Atoi(value); err == nil && job.Attempt == 1 {
+	if err := obey(client, job.Received); err != nil {
+		return err
+	}
+	if ms, err := strconv.Atoi(strings.TrimPrefix(value, "block-")); err == nil && job.Attempt == 1 {
 		time.Sleep(time.Duration(ms) * time.Millisecond)
 	}
 	fmt.Println("end", job.ID, job.Attempt, string(job.Key), value)

@@ -4030,6 +4030,140 @@ func (x *ListQueuesResponse) GetNext() string {
 	return ""
 }
 
+type RedriveQueueRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Queue string                 `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
+	// Only the letters that match; see docs/using/filters.md. Empty: all.
+	Filter string `protobuf:"bytes,2,opt,name=filter,proto3" json:"filter,omitempty"`
+	// If the topic has deleted a letter's job, add the letter's copy as a new job. That needs the right to write there.
+	ToTopic bool `protobuf:"varint,3,opt,name=to_topic,json=toTopic,proto3" json:"to_topic,omitempty"`
+	// The last response's `next`. Empty: begin with the letters that wait now.
+	After         string `protobuf:"bytes,4,opt,name=after,proto3" json:"after,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RedriveQueueRequest) Reset() {
+	*x = RedriveQueueRequest{}
+	mi := &file_streambus_v1_streambus_proto_msgTypes[56]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RedriveQueueRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RedriveQueueRequest) ProtoMessage() {}
+
+func (x *RedriveQueueRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_streambus_v1_streambus_proto_msgTypes[56]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RedriveQueueRequest.ProtoReflect.Descriptor instead.
+func (*RedriveQueueRequest) Descriptor() ([]byte, []int) {
+	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{56}
+}
+
+func (x *RedriveQueueRequest) GetQueue() string {
+	if x != nil {
+		return x.Queue
+	}
+	return ""
+}
+
+func (x *RedriveQueueRequest) GetFilter() string {
+	if x != nil {
+		return x.Filter
+	}
+	return ""
+}
+
+func (x *RedriveQueueRequest) GetToTopic() bool {
+	if x != nil {
+		return x.ToTopic
+	}
+	return false
+}
+
+func (x *RedriveQueueRequest) GetAfter() string {
+	if x != nil {
+		return x.After
+	}
+	return ""
+}
+
+type RedriveQueueResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The letters that this call sent back. Those that an earlier call or someone else has sent don't count.
+	Sent uint32 `protobuf:"varint,1,opt,name=sent,proto3" json:"sent,omitempty"`
+	// The letters that stay, because the topic has deleted their jobs.
+	Missing uint32 `protobuf:"varint,2,opt,name=missing,proto3" json:"missing,omitempty"`
+	// Call again with this as `after`, and add up the counts. Empty: the redrive is complete.
+	Next          string `protobuf:"bytes,3,opt,name=next,proto3" json:"next,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RedriveQueueResponse) Reset() {
+	*x = RedriveQueueResponse{}
+	mi := &file_streambus_v1_streambus_proto_msgTypes[57]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RedriveQueueResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RedriveQueueResponse) ProtoMessage() {}
+
+func (x *RedriveQueueResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_streambus_v1_streambus_proto_msgTypes[57]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RedriveQueueResponse.ProtoReflect.Descriptor instead.
+func (*RedriveQueueResponse) Descriptor() ([]byte, []int) {
+	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{57}
+}
+
+func (x *RedriveQueueResponse) GetSent() uint32 {
+	if x != nil {
+		return x.Sent
+	}
+	return 0
+}
+
+func (x *RedriveQueueResponse) GetMissing() uint32 {
+	if x != nil {
+		return x.Missing
+	}
+	return 0
+}
+
+func (x *RedriveQueueResponse) GetNext() string {
+	if x != nil {
+		return x.Next
+	}
+	return ""
+}
+
 type CreateTopicRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
@@ -4045,7 +4179,7 @@ type CreateTopicRequest struct {
 
 func (x *CreateTopicRequest) Reset() {
 	*x = CreateTopicRequest{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[56]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4057,7 +4191,7 @@ func (x *CreateTopicRequest) String() string {
 func (*CreateTopicRequest) ProtoMessage() {}
 
 func (x *CreateTopicRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[56]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4070,7 +4204,7 @@ func (x *CreateTopicRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateTopicRequest.ProtoReflect.Descriptor instead.
 func (*CreateTopicRequest) Descriptor() ([]byte, []int) {
-	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{56}
+	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *CreateTopicRequest) GetName() string {
@@ -4117,7 +4251,7 @@ type CreateTopicResponse struct {
 
 func (x *CreateTopicResponse) Reset() {
 	*x = CreateTopicResponse{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[57]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4129,7 +4263,7 @@ func (x *CreateTopicResponse) String() string {
 func (*CreateTopicResponse) ProtoMessage() {}
 
 func (x *CreateTopicResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[57]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4142,7 +4276,7 @@ func (x *CreateTopicResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateTopicResponse.ProtoReflect.Descriptor instead.
 func (*CreateTopicResponse) Descriptor() ([]byte, []int) {
-	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{57}
+	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *CreateTopicResponse) GetTopicId() string {
@@ -4165,7 +4299,7 @@ type AlterTopicRequest struct {
 
 func (x *AlterTopicRequest) Reset() {
 	*x = AlterTopicRequest{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[58]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4177,7 +4311,7 @@ func (x *AlterTopicRequest) String() string {
 func (*AlterTopicRequest) ProtoMessage() {}
 
 func (x *AlterTopicRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[58]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4190,7 +4324,7 @@ func (x *AlterTopicRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AlterTopicRequest.ProtoReflect.Descriptor instead.
 func (*AlterTopicRequest) Descriptor() ([]byte, []int) {
-	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{58}
+	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *AlterTopicRequest) GetName() string {
@@ -4222,7 +4356,7 @@ type AlterTopicResponse struct {
 
 func (x *AlterTopicResponse) Reset() {
 	*x = AlterTopicResponse{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[59]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4234,7 +4368,7 @@ func (x *AlterTopicResponse) String() string {
 func (*AlterTopicResponse) ProtoMessage() {}
 
 func (x *AlterTopicResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[59]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4247,7 +4381,7 @@ func (x *AlterTopicResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AlterTopicResponse.ProtoReflect.Descriptor instead.
 func (*AlterTopicResponse) Descriptor() ([]byte, []int) {
-	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{59}
+	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{61}
 }
 
 type DeleteTopicRequest struct {
@@ -4259,7 +4393,7 @@ type DeleteTopicRequest struct {
 
 func (x *DeleteTopicRequest) Reset() {
 	*x = DeleteTopicRequest{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[60]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4271,7 +4405,7 @@ func (x *DeleteTopicRequest) String() string {
 func (*DeleteTopicRequest) ProtoMessage() {}
 
 func (x *DeleteTopicRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[60]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4284,7 +4418,7 @@ func (x *DeleteTopicRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteTopicRequest.ProtoReflect.Descriptor instead.
 func (*DeleteTopicRequest) Descriptor() ([]byte, []int) {
-	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{60}
+	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *DeleteTopicRequest) GetName() string {
@@ -4302,7 +4436,7 @@ type DeleteTopicResponse struct {
 
 func (x *DeleteTopicResponse) Reset() {
 	*x = DeleteTopicResponse{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[61]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4314,7 +4448,7 @@ func (x *DeleteTopicResponse) String() string {
 func (*DeleteTopicResponse) ProtoMessage() {}
 
 func (x *DeleteTopicResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[61]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4327,7 +4461,7 @@ func (x *DeleteTopicResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteTopicResponse.ProtoReflect.Descriptor instead.
 func (*DeleteTopicResponse) Descriptor() ([]byte, []int) {
-	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{61}
+	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{63}
 }
 
 type DescribeTopicRequest struct {
@@ -4341,7 +4475,7 @@ type DescribeTopicRequest struct {
 
 func (x *DescribeTopicRequest) Reset() {
 	*x = DescribeTopicRequest{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[62]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4353,7 +4487,7 @@ func (x *DescribeTopicRequest) String() string {
 func (*DescribeTopicRequest) ProtoMessage() {}
 
 func (x *DescribeTopicRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[62]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4366,7 +4500,7 @@ func (x *DescribeTopicRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeTopicRequest.ProtoReflect.Descriptor instead.
 func (*DescribeTopicRequest) Descriptor() ([]byte, []int) {
-	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{62}
+	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *DescribeTopicRequest) GetName() string {
@@ -4394,7 +4528,7 @@ type DescribeTopicResponse struct {
 
 func (x *DescribeTopicResponse) Reset() {
 	*x = DescribeTopicResponse{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[63]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4406,7 +4540,7 @@ func (x *DescribeTopicResponse) String() string {
 func (*DescribeTopicResponse) ProtoMessage() {}
 
 func (x *DescribeTopicResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[63]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4419,7 +4553,7 @@ func (x *DescribeTopicResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeTopicResponse.ProtoReflect.Descriptor instead.
 func (*DescribeTopicResponse) Descriptor() ([]byte, []int) {
-	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{63}
+	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *DescribeTopicResponse) GetTopicId() string {
@@ -4453,7 +4587,7 @@ type ListTopicsRequest struct {
 
 func (x *ListTopicsRequest) Reset() {
 	*x = ListTopicsRequest{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[64]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4465,7 +4599,7 @@ func (x *ListTopicsRequest) String() string {
 func (*ListTopicsRequest) ProtoMessage() {}
 
 func (x *ListTopicsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[64]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4478,7 +4612,7 @@ func (x *ListTopicsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListTopicsRequest.ProtoReflect.Descriptor instead.
 func (*ListTopicsRequest) Descriptor() ([]byte, []int) {
-	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{64}
+	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *ListTopicsRequest) GetAfter() string {
@@ -4505,7 +4639,7 @@ type ListTopicsResponse struct {
 
 func (x *ListTopicsResponse) Reset() {
 	*x = ListTopicsResponse{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[65]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4517,7 +4651,7 @@ func (x *ListTopicsResponse) String() string {
 func (*ListTopicsResponse) ProtoMessage() {}
 
 func (x *ListTopicsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[65]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4530,7 +4664,7 @@ func (x *ListTopicsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListTopicsResponse.ProtoReflect.Descriptor instead.
 func (*ListTopicsResponse) Descriptor() ([]byte, []int) {
-	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{65}
+	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *ListTopicsResponse) GetNames() []string {
@@ -4557,7 +4691,7 @@ type ListGroupsRequest struct {
 
 func (x *ListGroupsRequest) Reset() {
 	*x = ListGroupsRequest{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[66]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4569,7 +4703,7 @@ func (x *ListGroupsRequest) String() string {
 func (*ListGroupsRequest) ProtoMessage() {}
 
 func (x *ListGroupsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[66]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4582,7 +4716,7 @@ func (x *ListGroupsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListGroupsRequest.ProtoReflect.Descriptor instead.
 func (*ListGroupsRequest) Descriptor() ([]byte, []int) {
-	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{66}
+	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *ListGroupsRequest) GetAfter() string {
@@ -4609,7 +4743,7 @@ type ListGroupsResponse struct {
 
 func (x *ListGroupsResponse) Reset() {
 	*x = ListGroupsResponse{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[67]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4621,7 +4755,7 @@ func (x *ListGroupsResponse) String() string {
 func (*ListGroupsResponse) ProtoMessage() {}
 
 func (x *ListGroupsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[67]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4634,7 +4768,7 @@ func (x *ListGroupsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListGroupsResponse.ProtoReflect.Descriptor instead.
 func (*ListGroupsResponse) Descriptor() ([]byte, []int) {
-	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{67}
+	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *ListGroupsResponse) GetNames() []string {
@@ -4662,7 +4796,7 @@ type DescribeGroupRequest struct {
 
 func (x *DescribeGroupRequest) Reset() {
 	*x = DescribeGroupRequest{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[68]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4674,7 +4808,7 @@ func (x *DescribeGroupRequest) String() string {
 func (*DescribeGroupRequest) ProtoMessage() {}
 
 func (x *DescribeGroupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[68]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4687,7 +4821,7 @@ func (x *DescribeGroupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeGroupRequest.ProtoReflect.Descriptor instead.
 func (*DescribeGroupRequest) Descriptor() ([]byte, []int) {
-	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{68}
+	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *DescribeGroupRequest) GetName() string {
@@ -4715,7 +4849,7 @@ type DescribeGroupResponse struct {
 
 func (x *DescribeGroupResponse) Reset() {
 	*x = DescribeGroupResponse{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[69]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4727,7 +4861,7 @@ func (x *DescribeGroupResponse) String() string {
 func (*DescribeGroupResponse) ProtoMessage() {}
 
 func (x *DescribeGroupResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[69]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4740,7 +4874,7 @@ func (x *DescribeGroupResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeGroupResponse.ProtoReflect.Descriptor instead.
 func (*DescribeGroupResponse) Descriptor() ([]byte, []int) {
-	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{69}
+	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *DescribeGroupResponse) GetState() string {
@@ -4776,7 +4910,7 @@ type ResetOffsetsRequest struct {
 
 func (x *ResetOffsetsRequest) Reset() {
 	*x = ResetOffsetsRequest{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[70]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4788,7 +4922,7 @@ func (x *ResetOffsetsRequest) String() string {
 func (*ResetOffsetsRequest) ProtoMessage() {}
 
 func (x *ResetOffsetsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[70]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4801,7 +4935,7 @@ func (x *ResetOffsetsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResetOffsetsRequest.ProtoReflect.Descriptor instead.
 func (*ResetOffsetsRequest) Descriptor() ([]byte, []int) {
-	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{70}
+	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *ResetOffsetsRequest) GetGroup() string {
@@ -4841,7 +4975,7 @@ type ResetOffsetsResponse struct {
 
 func (x *ResetOffsetsResponse) Reset() {
 	*x = ResetOffsetsResponse{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[71]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4853,7 +4987,7 @@ func (x *ResetOffsetsResponse) String() string {
 func (*ResetOffsetsResponse) ProtoMessage() {}
 
 func (x *ResetOffsetsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[71]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4866,7 +5000,7 @@ func (x *ResetOffsetsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResetOffsetsResponse.ProtoReflect.Descriptor instead.
 func (*ResetOffsetsResponse) Descriptor() ([]byte, []int) {
-	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{71}
+	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *ResetOffsetsResponse) GetOffsets() *Offsets {
@@ -4885,7 +5019,7 @@ type DeleteGroupRequest struct {
 
 func (x *DeleteGroupRequest) Reset() {
 	*x = DeleteGroupRequest{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[72]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4897,7 +5031,7 @@ func (x *DeleteGroupRequest) String() string {
 func (*DeleteGroupRequest) ProtoMessage() {}
 
 func (x *DeleteGroupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[72]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4910,7 +5044,7 @@ func (x *DeleteGroupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteGroupRequest.ProtoReflect.Descriptor instead.
 func (*DeleteGroupRequest) Descriptor() ([]byte, []int) {
-	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{72}
+	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *DeleteGroupRequest) GetName() string {
@@ -4928,7 +5062,7 @@ type DeleteGroupResponse struct {
 
 func (x *DeleteGroupResponse) Reset() {
 	*x = DeleteGroupResponse{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[73]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4940,7 +5074,7 @@ func (x *DeleteGroupResponse) String() string {
 func (*DeleteGroupResponse) ProtoMessage() {}
 
 func (x *DeleteGroupResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[73]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4953,7 +5087,7 @@ func (x *DeleteGroupResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteGroupResponse.ProtoReflect.Descriptor instead.
 func (*DeleteGroupResponse) Descriptor() ([]byte, []int) {
-	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{73}
+	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{75}
 }
 
 type DescribeClusterRequest struct {
@@ -4964,7 +5098,7 @@ type DescribeClusterRequest struct {
 
 func (x *DescribeClusterRequest) Reset() {
 	*x = DescribeClusterRequest{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[74]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4976,7 +5110,7 @@ func (x *DescribeClusterRequest) String() string {
 func (*DescribeClusterRequest) ProtoMessage() {}
 
 func (x *DescribeClusterRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[74]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4989,7 +5123,7 @@ func (x *DescribeClusterRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeClusterRequest.ProtoReflect.Descriptor instead.
 func (*DescribeClusterRequest) Descriptor() ([]byte, []int) {
-	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{74}
+	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{76}
 }
 
 type DescribeClusterResponse struct {
@@ -5005,7 +5139,7 @@ type DescribeClusterResponse struct {
 
 func (x *DescribeClusterResponse) Reset() {
 	*x = DescribeClusterResponse{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[75]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5017,7 +5151,7 @@ func (x *DescribeClusterResponse) String() string {
 func (*DescribeClusterResponse) ProtoMessage() {}
 
 func (x *DescribeClusterResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[75]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5030,7 +5164,7 @@ func (x *DescribeClusterResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeClusterResponse.ProtoReflect.Descriptor instead.
 func (*DescribeClusterResponse) Descriptor() ([]byte, []int) {
-	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{75}
+	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *DescribeClusterResponse) GetClusterId() string {
@@ -5069,7 +5203,7 @@ type ProduceRequest_Open struct {
 
 func (x *ProduceRequest_Open) Reset() {
 	*x = ProduceRequest_Open{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[76]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5081,7 +5215,7 @@ func (x *ProduceRequest_Open) String() string {
 func (*ProduceRequest_Open) ProtoMessage() {}
 
 func (x *ProduceRequest_Open) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[76]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5140,7 +5274,7 @@ type ProduceRequest_Append struct {
 
 func (x *ProduceRequest_Append) Reset() {
 	*x = ProduceRequest_Append{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[77]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5152,7 +5286,7 @@ func (x *ProduceRequest_Append) String() string {
 func (*ProduceRequest_Append) ProtoMessage() {}
 
 func (x *ProduceRequest_Append) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[77]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5205,7 +5339,7 @@ type ProduceResponse_Opened struct {
 
 func (x *ProduceResponse_Opened) Reset() {
 	*x = ProduceResponse_Opened{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[80]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5217,7 +5351,7 @@ func (x *ProduceResponse_Opened) String() string {
 func (*ProduceResponse_Opened) ProtoMessage() {}
 
 func (x *ProduceResponse_Opened) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[80]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5251,7 +5385,7 @@ type ProduceResponse_Appended struct {
 
 func (x *ProduceResponse_Appended) Reset() {
 	*x = ProduceResponse_Appended{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[81]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5263,7 +5397,7 @@ func (x *ProduceResponse_Appended) String() string {
 func (*ProduceResponse_Appended) ProtoMessage() {}
 
 func (x *ProduceResponse_Appended) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[81]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5308,7 +5442,7 @@ type ProduceResponse_Resend struct {
 
 func (x *ProduceResponse_Resend) Reset() {
 	*x = ProduceResponse_Resend{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[82]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5320,7 +5454,7 @@ func (x *ProduceResponse_Resend) String() string {
 func (*ProduceResponse_Resend) ProtoMessage() {}
 
 func (x *ProduceResponse_Resend) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[82]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5369,7 +5503,7 @@ type ProduceResponse_Refusal struct {
 
 func (x *ProduceResponse_Refusal) Reset() {
 	*x = ProduceResponse_Refusal{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[83]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5381,7 +5515,7 @@ func (x *ProduceResponse_Refusal) String() string {
 func (*ProduceResponse_Refusal) ProtoMessage() {}
 
 func (x *ProduceResponse_Refusal) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[83]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5438,7 +5572,7 @@ type ConsumeRequest_Join struct {
 
 func (x *ConsumeRequest_Join) Reset() {
 	*x = ConsumeRequest_Join{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[88]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5450,7 +5584,7 @@ func (x *ConsumeRequest_Join) String() string {
 func (*ConsumeRequest_Join) ProtoMessage() {}
 
 func (x *ConsumeRequest_Join) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[88]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5557,7 +5691,7 @@ type ConsumeRequest_Retry struct {
 
 func (x *ConsumeRequest_Retry) Reset() {
 	*x = ConsumeRequest_Retry{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[89]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5569,7 +5703,7 @@ func (x *ConsumeRequest_Retry) String() string {
 func (*ConsumeRequest_Retry) ProtoMessage() {}
 
 func (x *ConsumeRequest_Retry) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[89]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5624,7 +5758,7 @@ type ConsumeRequest_Finished struct {
 
 func (x *ConsumeRequest_Finished) Reset() {
 	*x = ConsumeRequest_Finished{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[90]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5636,7 +5770,7 @@ func (x *ConsumeRequest_Finished) String() string {
 func (*ConsumeRequest_Finished) ProtoMessage() {}
 
 func (x *ConsumeRequest_Finished) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[90]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5684,7 +5818,7 @@ type ConsumeRequest_Ack struct {
 
 func (x *ConsumeRequest_Ack) Reset() {
 	*x = ConsumeRequest_Ack{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[91]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5696,7 +5830,7 @@ func (x *ConsumeRequest_Ack) String() string {
 func (*ConsumeRequest_Ack) ProtoMessage() {}
 
 func (x *ConsumeRequest_Ack) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[91]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5740,7 +5874,7 @@ type ConsumeRequest_Nack struct {
 
 func (x *ConsumeRequest_Nack) Reset() {
 	*x = ConsumeRequest_Nack{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[92]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5752,7 +5886,7 @@ func (x *ConsumeRequest_Nack) String() string {
 func (*ConsumeRequest_Nack) ProtoMessage() {}
 
 func (x *ConsumeRequest_Nack) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[92]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5807,7 +5941,7 @@ type ConsumeRequest_Release struct {
 
 func (x *ConsumeRequest_Release) Reset() {
 	*x = ConsumeRequest_Release{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[93]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5819,7 +5953,7 @@ func (x *ConsumeRequest_Release) String() string {
 func (*ConsumeRequest_Release) ProtoMessage() {}
 
 func (x *ConsumeRequest_Release) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[93]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5860,7 +5994,7 @@ type ConsumeRequest_Heartbeat struct {
 
 func (x *ConsumeRequest_Heartbeat) Reset() {
 	*x = ConsumeRequest_Heartbeat{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[94]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5872,7 +6006,7 @@ func (x *ConsumeRequest_Heartbeat) String() string {
 func (*ConsumeRequest_Heartbeat) ProtoMessage() {}
 
 func (x *ConsumeRequest_Heartbeat) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[94]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5908,7 +6042,7 @@ type ConsumeRequest_Enlist struct {
 
 func (x *ConsumeRequest_Enlist) Reset() {
 	*x = ConsumeRequest_Enlist{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[95]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5920,7 +6054,7 @@ func (x *ConsumeRequest_Enlist) String() string {
 func (*ConsumeRequest_Enlist) ProtoMessage() {}
 
 func (x *ConsumeRequest_Enlist) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[95]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5969,7 +6103,7 @@ type ConsumeResponse_Joined struct {
 
 func (x *ConsumeResponse_Joined) Reset() {
 	*x = ConsumeResponse_Joined{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[96]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5981,7 +6115,7 @@ func (x *ConsumeResponse_Joined) String() string {
 func (*ConsumeResponse_Joined) ProtoMessage() {}
 
 func (x *ConsumeResponse_Joined) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[96]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6028,7 +6162,7 @@ type ConsumeResponse_Lease struct {
 
 func (x *ConsumeResponse_Lease) Reset() {
 	*x = ConsumeResponse_Lease{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[97]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6040,7 +6174,7 @@ func (x *ConsumeResponse_Lease) String() string {
 func (*ConsumeResponse_Lease) ProtoMessage() {}
 
 func (x *ConsumeResponse_Lease) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[97]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6117,7 +6251,7 @@ type ConsumeResponse_Revoke struct {
 
 func (x *ConsumeResponse_Revoke) Reset() {
 	*x = ConsumeResponse_Revoke{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[98]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6129,7 +6263,7 @@ func (x *ConsumeResponse_Revoke) String() string {
 func (*ConsumeResponse_Revoke) ProtoMessage() {}
 
 func (x *ConsumeResponse_Revoke) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[98]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6170,7 +6304,7 @@ type ConsumeResponse_Assignment struct {
 
 func (x *ConsumeResponse_Assignment) Reset() {
 	*x = ConsumeResponse_Assignment{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[99]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6182,7 +6316,7 @@ func (x *ConsumeResponse_Assignment) String() string {
 func (*ConsumeResponse_Assignment) ProtoMessage() {}
 
 func (x *ConsumeResponse_Assignment) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[99]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6215,7 +6349,7 @@ type ConsumeResponse_Enlisted struct {
 
 func (x *ConsumeResponse_Enlisted) Reset() {
 	*x = ConsumeResponse_Enlisted{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[100]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6227,7 +6361,7 @@ func (x *ConsumeResponse_Enlisted) String() string {
 func (*ConsumeResponse_Enlisted) ProtoMessage() {}
 
 func (x *ConsumeResponse_Enlisted) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[100]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6260,7 +6394,7 @@ type ConsumeResponse_Assignment_Partition struct {
 
 func (x *ConsumeResponse_Assignment_Partition) Reset() {
 	*x = ConsumeResponse_Assignment_Partition{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[101]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6272,7 +6406,7 @@ func (x *ConsumeResponse_Assignment_Partition) String() string {
 func (*ConsumeResponse_Assignment_Partition) ProtoMessage() {}
 
 func (x *ConsumeResponse_Assignment_Partition) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[101]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6314,7 +6448,7 @@ type AppendStreamRequest_Writer struct {
 
 func (x *AppendStreamRequest_Writer) Reset() {
 	*x = AppendStreamRequest_Writer{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[102]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6326,7 +6460,7 @@ func (x *AppendStreamRequest_Writer) String() string {
 func (*AppendStreamRequest_Writer) ProtoMessage() {}
 
 func (x *AppendStreamRequest_Writer) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[102]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6376,7 +6510,7 @@ type DescribeTopicResponse_Partition struct {
 
 func (x *DescribeTopicResponse_Partition) Reset() {
 	*x = DescribeTopicResponse_Partition{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[109]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6388,7 +6522,7 @@ func (x *DescribeTopicResponse_Partition) String() string {
 func (*DescribeTopicResponse_Partition) ProtoMessage() {}
 
 func (x *DescribeTopicResponse_Partition) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[109]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6401,7 +6535,7 @@ func (x *DescribeTopicResponse_Partition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeTopicResponse_Partition.ProtoReflect.Descriptor instead.
 func (*DescribeTopicResponse_Partition) Descriptor() ([]byte, []int) {
-	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{63, 1}
+	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{65, 1}
 }
 
 func (x *DescribeTopicResponse_Partition) GetStartOffset() int64 {
@@ -6452,7 +6586,7 @@ type DescribeGroupResponse_Lag struct {
 
 func (x *DescribeGroupResponse_Lag) Reset() {
 	*x = DescribeGroupResponse_Lag{}
-	mi := &file_streambus_v1_streambus_proto_msgTypes[110]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6464,7 +6598,7 @@ func (x *DescribeGroupResponse_Lag) String() string {
 func (*DescribeGroupResponse_Lag) ProtoMessage() {}
 
 func (x *DescribeGroupResponse_Lag) ProtoReflect() protoreflect.Message {
-	mi := &file_streambus_v1_streambus_proto_msgTypes[110]
+	mi := &file_streambus_v1_streambus_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6477,7 +6611,7 @@ func (x *DescribeGroupResponse_Lag) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeGroupResponse_Lag.ProtoReflect.Descriptor instead.
 func (*DescribeGroupResponse_Lag) Descriptor() ([]byte, []int) {
-	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{69, 0}
+	return file_streambus_v1_streambus_proto_rawDescGZIP(), []int{71, 0}
 }
 
 func (x *DescribeGroupResponse_Lag) GetTopic() string {
@@ -6962,7 +7096,16 @@ const file_streambus_v1_streambus_proto_rawDesc = "" +
 	"\x05limit\x18\x02 \x01(\rR\x05limit\"\\\n" +
 	"\x12ListQueuesResponse\x122\n" +
 	"\x06queues\x18\x01 \x03(\v2\x1a.streambus.v1.QueueSummaryR\x06queues\x12\x12\n" +
-	"\x04next\x18\x02 \x01(\tR\x04next\"\xa0\x02\n" +
+	"\x04next\x18\x02 \x01(\tR\x04next\"t\n" +
+	"\x13RedriveQueueRequest\x12\x14\n" +
+	"\x05queue\x18\x01 \x01(\tR\x05queue\x12\x16\n" +
+	"\x06filter\x18\x02 \x01(\tR\x06filter\x12\x19\n" +
+	"\bto_topic\x18\x03 \x01(\bR\atoTopic\x12\x14\n" +
+	"\x05after\x18\x04 \x01(\tR\x05after\"X\n" +
+	"\x14RedriveQueueResponse\x12\x12\n" +
+	"\x04sent\x18\x01 \x01(\rR\x04sent\x12\x18\n" +
+	"\amissing\x18\x02 \x01(\rR\amissing\x12\x12\n" +
+	"\x04next\x18\x03 \x01(\tR\x04next\"\xa0\x02\n" +
 	"\x12CreateTopicRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1e\n" +
 	"\n" +
@@ -7079,7 +7222,7 @@ const file_streambus_v1_streambus_proto_rawDesc = "" +
 	"\n" +
 	"ReadStream\x12\x1f.streambus.v1.ReadStreamRequest\x1a .streambus.v1.ReadStreamResponse0\x01\x12`\n" +
 	"\x0eDescribeStream\x12#.streambus.v1.DescribeStreamRequest\x1a$.streambus.v1.DescribeStreamResponse\"\x03\x90\x02\x01\x12U\n" +
-	"\fDeleteStream\x12!.streambus.v1.DeleteStreamRequest\x1a\".streambus.v1.DeleteStreamResponse2\xd6\x04\n" +
+	"\fDeleteStream\x12!.streambus.v1.DeleteStreamRequest\x1a\".streambus.v1.DeleteStreamResponse2\xb2\x05\n" +
 	"\fQueueService\x12Q\n" +
 	"\tOpenQueue\x12\x1e.streambus.v1.OpenQueueRequest\x1a\x1f.streambus.v1.OpenQueueResponse\"\x03\x90\x02\x02\x12I\n" +
 	"\bTakeJobs\x12\x1d.streambus.v1.TakeJobsRequest\x1a\x1e.streambus.v1.TakeJobsResponse\x12O\n" +
@@ -7090,7 +7233,8 @@ const file_streambus_v1_streambus_proto_rawDesc = "" +
 	"ExplainJob\x12\x1f.streambus.v1.ExplainJobRequest\x1a .streambus.v1.ExplainJobResponse\"\x03\x90\x02\x01\x12]\n" +
 	"\rDescribeQueue\x12\".streambus.v1.DescribeQueueRequest\x1a#.streambus.v1.DescribeQueueResponse\"\x03\x90\x02\x01\x12T\n" +
 	"\n" +
-	"ListQueues\x12\x1f.streambus.v1.ListQueuesRequest\x1a .streambus.v1.ListQueuesResponse\"\x03\x90\x02\x012\x81\a\n" +
+	"ListQueues\x12\x1f.streambus.v1.ListQueuesRequest\x1a .streambus.v1.ListQueuesResponse\"\x03\x90\x02\x01\x12Z\n" +
+	"\fRedriveQueue\x12!.streambus.v1.RedriveQueueRequest\x1a\".streambus.v1.RedriveQueueResponse\"\x03\x90\x02\x022\x81\a\n" +
 	"\fAdminService\x12R\n" +
 	"\vCreateTopic\x12 .streambus.v1.CreateTopicRequest\x1a!.streambus.v1.CreateTopicResponse\x12O\n" +
 	"\n" +
@@ -7120,7 +7264,7 @@ func file_streambus_v1_streambus_proto_rawDescGZIP() []byte {
 }
 
 var file_streambus_v1_streambus_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_streambus_v1_streambus_proto_msgTypes = make([]protoimpl.MessageInfo, 111)
+var file_streambus_v1_streambus_proto_msgTypes = make([]protoimpl.MessageInfo, 113)
 var file_streambus_v1_streambus_proto_goTypes = []any{
 	(Settlement_Outcome)(0),                      // 0: streambus.v1.Settlement.Outcome
 	(*Record)(nil),                               // 1: streambus.v1.Record
@@ -7179,95 +7323,97 @@ var file_streambus_v1_streambus_proto_goTypes = []any{
 	(*DescribeQueueResponse)(nil),                // 54: streambus.v1.DescribeQueueResponse
 	(*ListQueuesRequest)(nil),                    // 55: streambus.v1.ListQueuesRequest
 	(*ListQueuesResponse)(nil),                   // 56: streambus.v1.ListQueuesResponse
-	(*CreateTopicRequest)(nil),                   // 57: streambus.v1.CreateTopicRequest
-	(*CreateTopicResponse)(nil),                  // 58: streambus.v1.CreateTopicResponse
-	(*AlterTopicRequest)(nil),                    // 59: streambus.v1.AlterTopicRequest
-	(*AlterTopicResponse)(nil),                   // 60: streambus.v1.AlterTopicResponse
-	(*DeleteTopicRequest)(nil),                   // 61: streambus.v1.DeleteTopicRequest
-	(*DeleteTopicResponse)(nil),                  // 62: streambus.v1.DeleteTopicResponse
-	(*DescribeTopicRequest)(nil),                 // 63: streambus.v1.DescribeTopicRequest
-	(*DescribeTopicResponse)(nil),                // 64: streambus.v1.DescribeTopicResponse
-	(*ListTopicsRequest)(nil),                    // 65: streambus.v1.ListTopicsRequest
-	(*ListTopicsResponse)(nil),                   // 66: streambus.v1.ListTopicsResponse
-	(*ListGroupsRequest)(nil),                    // 67: streambus.v1.ListGroupsRequest
-	(*ListGroupsResponse)(nil),                   // 68: streambus.v1.ListGroupsResponse
-	(*DescribeGroupRequest)(nil),                 // 69: streambus.v1.DescribeGroupRequest
-	(*DescribeGroupResponse)(nil),                // 70: streambus.v1.DescribeGroupResponse
-	(*ResetOffsetsRequest)(nil),                  // 71: streambus.v1.ResetOffsetsRequest
-	(*ResetOffsetsResponse)(nil),                 // 72: streambus.v1.ResetOffsetsResponse
-	(*DeleteGroupRequest)(nil),                   // 73: streambus.v1.DeleteGroupRequest
-	(*DeleteGroupResponse)(nil),                  // 74: streambus.v1.DeleteGroupResponse
-	(*DescribeClusterRequest)(nil),               // 75: streambus.v1.DescribeClusterRequest
-	(*DescribeClusterResponse)(nil),              // 76: streambus.v1.DescribeClusterResponse
-	(*ProduceRequest_Open)(nil),                  // 77: streambus.v1.ProduceRequest.Open
-	(*ProduceRequest_Append)(nil),                // 78: streambus.v1.ProduceRequest.Append
-	nil,                                          // 79: streambus.v1.ProduceRequest.Open.MarksEntry
-	nil,                                          // 80: streambus.v1.ProduceResponse.MarksEntry
-	(*ProduceResponse_Opened)(nil),               // 81: streambus.v1.ProduceResponse.Opened
-	(*ProduceResponse_Appended)(nil),             // 82: streambus.v1.ProduceResponse.Appended
-	(*ProduceResponse_Resend)(nil),               // 83: streambus.v1.ProduceResponse.Resend
-	(*ProduceResponse_Refusal)(nil),              // 84: streambus.v1.ProduceResponse.Refusal
-	nil,                                          // 85: streambus.v1.Offsets.NextEntry
-	nil,                                          // 86: streambus.v1.Offsets.CompactedEntry
-	nil,                                          // 87: streambus.v1.SubscribeRequest.EndsEntry
-	nil,                                          // 88: streambus.v1.SubscribeResponse.EndsEntry
-	(*ConsumeRequest_Join)(nil),                  // 89: streambus.v1.ConsumeRequest.Join
-	(*ConsumeRequest_Retry)(nil),                 // 90: streambus.v1.ConsumeRequest.Retry
-	(*ConsumeRequest_Finished)(nil),              // 91: streambus.v1.ConsumeRequest.Finished
-	(*ConsumeRequest_Ack)(nil),                   // 92: streambus.v1.ConsumeRequest.Ack
-	(*ConsumeRequest_Nack)(nil),                  // 93: streambus.v1.ConsumeRequest.Nack
-	(*ConsumeRequest_Release)(nil),               // 94: streambus.v1.ConsumeRequest.Release
-	(*ConsumeRequest_Heartbeat)(nil),             // 95: streambus.v1.ConsumeRequest.Heartbeat
-	(*ConsumeRequest_Enlist)(nil),                // 96: streambus.v1.ConsumeRequest.Enlist
-	(*ConsumeResponse_Joined)(nil),               // 97: streambus.v1.ConsumeResponse.Joined
-	(*ConsumeResponse_Lease)(nil),                // 98: streambus.v1.ConsumeResponse.Lease
-	(*ConsumeResponse_Revoke)(nil),               // 99: streambus.v1.ConsumeResponse.Revoke
-	(*ConsumeResponse_Assignment)(nil),           // 100: streambus.v1.ConsumeResponse.Assignment
-	(*ConsumeResponse_Enlisted)(nil),             // 101: streambus.v1.ConsumeResponse.Enlisted
-	(*ConsumeResponse_Assignment_Partition)(nil), // 102: streambus.v1.ConsumeResponse.Assignment.Partition
-	(*AppendStreamRequest_Writer)(nil),           // 103: streambus.v1.AppendStreamRequest.Writer
-	nil,                                          // 104: streambus.v1.OpenQueueRequest.SettingsEntry
-	nil,                                          // 105: streambus.v1.OpenQueueResponse.SettingsEntry
-	nil,                                          // 106: streambus.v1.DescribeQueueResponse.SettingsEntry
-	nil,                                          // 107: streambus.v1.CreateTopicRequest.ConfigsEntry
-	nil,                                          // 108: streambus.v1.AlterTopicRequest.ConfigsEntry
-	nil,                                          // 109: streambus.v1.DescribeTopicResponse.ConfigsEntry
-	(*DescribeTopicResponse_Partition)(nil),      // 110: streambus.v1.DescribeTopicResponse.Partition
-	(*DescribeGroupResponse_Lag)(nil),            // 111: streambus.v1.DescribeGroupResponse.Lag
+	(*RedriveQueueRequest)(nil),                  // 57: streambus.v1.RedriveQueueRequest
+	(*RedriveQueueResponse)(nil),                 // 58: streambus.v1.RedriveQueueResponse
+	(*CreateTopicRequest)(nil),                   // 59: streambus.v1.CreateTopicRequest
+	(*CreateTopicResponse)(nil),                  // 60: streambus.v1.CreateTopicResponse
+	(*AlterTopicRequest)(nil),                    // 61: streambus.v1.AlterTopicRequest
+	(*AlterTopicResponse)(nil),                   // 62: streambus.v1.AlterTopicResponse
+	(*DeleteTopicRequest)(nil),                   // 63: streambus.v1.DeleteTopicRequest
+	(*DeleteTopicResponse)(nil),                  // 64: streambus.v1.DeleteTopicResponse
+	(*DescribeTopicRequest)(nil),                 // 65: streambus.v1.DescribeTopicRequest
+	(*DescribeTopicResponse)(nil),                // 66: streambus.v1.DescribeTopicResponse
+	(*ListTopicsRequest)(nil),                    // 67: streambus.v1.ListTopicsRequest
+	(*ListTopicsResponse)(nil),                   // 68: streambus.v1.ListTopicsResponse
+	(*ListGroupsRequest)(nil),                    // 69: streambus.v1.ListGroupsRequest
+	(*ListGroupsResponse)(nil),                   // 70: streambus.v1.ListGroupsResponse
+	(*DescribeGroupRequest)(nil),                 // 71: streambus.v1.DescribeGroupRequest
+	(*DescribeGroupResponse)(nil),                // 72: streambus.v1.DescribeGroupResponse
+	(*ResetOffsetsRequest)(nil),                  // 73: streambus.v1.ResetOffsetsRequest
+	(*ResetOffsetsResponse)(nil),                 // 74: streambus.v1.ResetOffsetsResponse
+	(*DeleteGroupRequest)(nil),                   // 75: streambus.v1.DeleteGroupRequest
+	(*DeleteGroupResponse)(nil),                  // 76: streambus.v1.DeleteGroupResponse
+	(*DescribeClusterRequest)(nil),               // 77: streambus.v1.DescribeClusterRequest
+	(*DescribeClusterResponse)(nil),              // 78: streambus.v1.DescribeClusterResponse
+	(*ProduceRequest_Open)(nil),                  // 79: streambus.v1.ProduceRequest.Open
+	(*ProduceRequest_Append)(nil),                // 80: streambus.v1.ProduceRequest.Append
+	nil,                                          // 81: streambus.v1.ProduceRequest.Open.MarksEntry
+	nil,                                          // 82: streambus.v1.ProduceResponse.MarksEntry
+	(*ProduceResponse_Opened)(nil),               // 83: streambus.v1.ProduceResponse.Opened
+	(*ProduceResponse_Appended)(nil),             // 84: streambus.v1.ProduceResponse.Appended
+	(*ProduceResponse_Resend)(nil),               // 85: streambus.v1.ProduceResponse.Resend
+	(*ProduceResponse_Refusal)(nil),              // 86: streambus.v1.ProduceResponse.Refusal
+	nil,                                          // 87: streambus.v1.Offsets.NextEntry
+	nil,                                          // 88: streambus.v1.Offsets.CompactedEntry
+	nil,                                          // 89: streambus.v1.SubscribeRequest.EndsEntry
+	nil,                                          // 90: streambus.v1.SubscribeResponse.EndsEntry
+	(*ConsumeRequest_Join)(nil),                  // 91: streambus.v1.ConsumeRequest.Join
+	(*ConsumeRequest_Retry)(nil),                 // 92: streambus.v1.ConsumeRequest.Retry
+	(*ConsumeRequest_Finished)(nil),              // 93: streambus.v1.ConsumeRequest.Finished
+	(*ConsumeRequest_Ack)(nil),                   // 94: streambus.v1.ConsumeRequest.Ack
+	(*ConsumeRequest_Nack)(nil),                  // 95: streambus.v1.ConsumeRequest.Nack
+	(*ConsumeRequest_Release)(nil),               // 96: streambus.v1.ConsumeRequest.Release
+	(*ConsumeRequest_Heartbeat)(nil),             // 97: streambus.v1.ConsumeRequest.Heartbeat
+	(*ConsumeRequest_Enlist)(nil),                // 98: streambus.v1.ConsumeRequest.Enlist
+	(*ConsumeResponse_Joined)(nil),               // 99: streambus.v1.ConsumeResponse.Joined
+	(*ConsumeResponse_Lease)(nil),                // 100: streambus.v1.ConsumeResponse.Lease
+	(*ConsumeResponse_Revoke)(nil),               // 101: streambus.v1.ConsumeResponse.Revoke
+	(*ConsumeResponse_Assignment)(nil),           // 102: streambus.v1.ConsumeResponse.Assignment
+	(*ConsumeResponse_Enlisted)(nil),             // 103: streambus.v1.ConsumeResponse.Enlisted
+	(*ConsumeResponse_Assignment_Partition)(nil), // 104: streambus.v1.ConsumeResponse.Assignment.Partition
+	(*AppendStreamRequest_Writer)(nil),           // 105: streambus.v1.AppendStreamRequest.Writer
+	nil,                                          // 106: streambus.v1.OpenQueueRequest.SettingsEntry
+	nil,                                          // 107: streambus.v1.OpenQueueResponse.SettingsEntry
+	nil,                                          // 108: streambus.v1.DescribeQueueResponse.SettingsEntry
+	nil,                                          // 109: streambus.v1.CreateTopicRequest.ConfigsEntry
+	nil,                                          // 110: streambus.v1.AlterTopicRequest.ConfigsEntry
+	nil,                                          // 111: streambus.v1.DescribeTopicResponse.ConfigsEntry
+	(*DescribeTopicResponse_Partition)(nil),      // 112: streambus.v1.DescribeTopicResponse.Partition
+	(*DescribeGroupResponse_Lag)(nil),            // 113: streambus.v1.DescribeGroupResponse.Lag
 }
 var file_streambus_v1_streambus_proto_depIdxs = []int32{
 	3,   // 0: streambus.v1.Record.headers:type_name -> streambus.v1.Header
 	2,   // 1: streambus.v1.Record.origin:type_name -> streambus.v1.Origin
 	1,   // 2: streambus.v1.SendRequest.records:type_name -> streambus.v1.Record
 	4,   // 3: streambus.v1.SendResponse.places:type_name -> streambus.v1.Places
-	77,  // 4: streambus.v1.ProduceRequest.open:type_name -> streambus.v1.ProduceRequest.Open
-	78,  // 5: streambus.v1.ProduceRequest.append:type_name -> streambus.v1.ProduceRequest.Append
-	81,  // 6: streambus.v1.ProduceResponse.opened:type_name -> streambus.v1.ProduceResponse.Opened
-	82,  // 7: streambus.v1.ProduceResponse.appended:type_name -> streambus.v1.ProduceResponse.Appended
-	83,  // 8: streambus.v1.ProduceResponse.resend:type_name -> streambus.v1.ProduceResponse.Resend
-	80,  // 9: streambus.v1.ProduceResponse.marks:type_name -> streambus.v1.ProduceResponse.MarksEntry
+	79,  // 4: streambus.v1.ProduceRequest.open:type_name -> streambus.v1.ProduceRequest.Open
+	80,  // 5: streambus.v1.ProduceRequest.append:type_name -> streambus.v1.ProduceRequest.Append
+	83,  // 6: streambus.v1.ProduceResponse.opened:type_name -> streambus.v1.ProduceResponse.Opened
+	84,  // 7: streambus.v1.ProduceResponse.appended:type_name -> streambus.v1.ProduceResponse.Appended
+	85,  // 8: streambus.v1.ProduceResponse.resend:type_name -> streambus.v1.ProduceResponse.Resend
+	82,  // 9: streambus.v1.ProduceResponse.marks:type_name -> streambus.v1.ProduceResponse.MarksEntry
 	10,  // 10: streambus.v1.Start.offsets:type_name -> streambus.v1.Offsets
-	85,  // 11: streambus.v1.Offsets.next:type_name -> streambus.v1.Offsets.NextEntry
-	86,  // 12: streambus.v1.Offsets.compacted:type_name -> streambus.v1.Offsets.CompactedEntry
+	87,  // 11: streambus.v1.Offsets.next:type_name -> streambus.v1.Offsets.NextEntry
+	88,  // 12: streambus.v1.Offsets.compacted:type_name -> streambus.v1.Offsets.CompactedEntry
 	9,   // 13: streambus.v1.SubscribeRequest.start:type_name -> streambus.v1.Start
-	87,  // 14: streambus.v1.SubscribeRequest.ends:type_name -> streambus.v1.SubscribeRequest.EndsEntry
+	89,  // 14: streambus.v1.SubscribeRequest.ends:type_name -> streambus.v1.SubscribeRequest.EndsEntry
 	10,  // 15: streambus.v1.SubscribeResponse.started:type_name -> streambus.v1.Offsets
 	13,  // 16: streambus.v1.SubscribeResponse.delivery:type_name -> streambus.v1.Delivery
-	88,  // 17: streambus.v1.SubscribeResponse.ends:type_name -> streambus.v1.SubscribeResponse.EndsEntry
+	90,  // 17: streambus.v1.SubscribeResponse.ends:type_name -> streambus.v1.SubscribeResponse.EndsEntry
 	1,   // 18: streambus.v1.Delivery.records:type_name -> streambus.v1.Record
-	89,  // 19: streambus.v1.ConsumeRequest.join:type_name -> streambus.v1.ConsumeRequest.Join
-	92,  // 20: streambus.v1.ConsumeRequest.ack:type_name -> streambus.v1.ConsumeRequest.Ack
-	93,  // 21: streambus.v1.ConsumeRequest.nack:type_name -> streambus.v1.ConsumeRequest.Nack
-	94,  // 22: streambus.v1.ConsumeRequest.release:type_name -> streambus.v1.ConsumeRequest.Release
-	95,  // 23: streambus.v1.ConsumeRequest.heartbeat:type_name -> streambus.v1.ConsumeRequest.Heartbeat
-	96,  // 24: streambus.v1.ConsumeRequest.enlist:type_name -> streambus.v1.ConsumeRequest.Enlist
-	97,  // 25: streambus.v1.ConsumeResponse.joined:type_name -> streambus.v1.ConsumeResponse.Joined
-	98,  // 26: streambus.v1.ConsumeResponse.lease:type_name -> streambus.v1.ConsumeResponse.Lease
+	91,  // 19: streambus.v1.ConsumeRequest.join:type_name -> streambus.v1.ConsumeRequest.Join
+	94,  // 20: streambus.v1.ConsumeRequest.ack:type_name -> streambus.v1.ConsumeRequest.Ack
+	95,  // 21: streambus.v1.ConsumeRequest.nack:type_name -> streambus.v1.ConsumeRequest.Nack
+	96,  // 22: streambus.v1.ConsumeRequest.release:type_name -> streambus.v1.ConsumeRequest.Release
+	97,  // 23: streambus.v1.ConsumeRequest.heartbeat:type_name -> streambus.v1.ConsumeRequest.Heartbeat
+	98,  // 24: streambus.v1.ConsumeRequest.enlist:type_name -> streambus.v1.ConsumeRequest.Enlist
+	99,  // 25: streambus.v1.ConsumeResponse.joined:type_name -> streambus.v1.ConsumeResponse.Joined
+	100, // 26: streambus.v1.ConsumeResponse.lease:type_name -> streambus.v1.ConsumeResponse.Lease
 	13,  // 27: streambus.v1.ConsumeResponse.delivery:type_name -> streambus.v1.Delivery
-	99,  // 28: streambus.v1.ConsumeResponse.revoke:type_name -> streambus.v1.ConsumeResponse.Revoke
-	101, // 29: streambus.v1.ConsumeResponse.enlisted:type_name -> streambus.v1.ConsumeResponse.Enlisted
+	101, // 28: streambus.v1.ConsumeResponse.revoke:type_name -> streambus.v1.ConsumeResponse.Revoke
+	103, // 29: streambus.v1.ConsumeResponse.enlisted:type_name -> streambus.v1.ConsumeResponse.Enlisted
 	16,  // 30: streambus.v1.ConsumeResponse.warning:type_name -> streambus.v1.Problem
-	100, // 31: streambus.v1.ConsumeResponse.assignment:type_name -> streambus.v1.ConsumeResponse.Assignment
+	102, // 31: streambus.v1.ConsumeResponse.assignment:type_name -> streambus.v1.ConsumeResponse.Assignment
 	1,   // 32: streambus.v1.GetKeyResponse.record:type_name -> streambus.v1.Record
 	1,   // 33: streambus.v1.PutKeyRequest.record:type_name -> streambus.v1.Record
 	1,   // 34: streambus.v1.ListKeysResponse.records:type_name -> streambus.v1.Record
@@ -7276,14 +7422,14 @@ var file_streambus_v1_streambus_proto_depIdxs = []int32{
 	29,  // 37: streambus.v1.CreateStreamRequest.lifetime:type_name -> streambus.v1.Lifetime
 	28,  // 38: streambus.v1.CreateStreamResponse.state:type_name -> streambus.v1.StreamState
 	27,  // 39: streambus.v1.AppendStreamRequest.name:type_name -> streambus.v1.StreamName
-	103, // 40: streambus.v1.AppendStreamRequest.writer:type_name -> streambus.v1.AppendStreamRequest.Writer
+	105, // 40: streambus.v1.AppendStreamRequest.writer:type_name -> streambus.v1.AppendStreamRequest.Writer
 	28,  // 41: streambus.v1.AppendStreamResponse.state:type_name -> streambus.v1.StreamState
 	27,  // 42: streambus.v1.ReadStreamRequest.name:type_name -> streambus.v1.StreamName
 	27,  // 43: streambus.v1.DescribeStreamRequest.name:type_name -> streambus.v1.StreamName
 	28,  // 44: streambus.v1.DescribeStreamResponse.state:type_name -> streambus.v1.StreamState
 	27,  // 45: streambus.v1.DeleteStreamRequest.name:type_name -> streambus.v1.StreamName
-	104, // 46: streambus.v1.OpenQueueRequest.settings:type_name -> streambus.v1.OpenQueueRequest.SettingsEntry
-	105, // 47: streambus.v1.OpenQueueResponse.settings:type_name -> streambus.v1.OpenQueueResponse.SettingsEntry
+	106, // 46: streambus.v1.OpenQueueRequest.settings:type_name -> streambus.v1.OpenQueueRequest.SettingsEntry
+	107, // 47: streambus.v1.OpenQueueResponse.settings:type_name -> streambus.v1.OpenQueueResponse.SettingsEntry
 	16,  // 48: streambus.v1.OpenQueueResponse.warning:type_name -> streambus.v1.Problem
 	45,  // 49: streambus.v1.TakeJobsRequest.settlements:type_name -> streambus.v1.Settlement
 	44,  // 50: streambus.v1.TakeJobsResponse.jobs:type_name -> streambus.v1.Job
@@ -7291,23 +7437,23 @@ var file_streambus_v1_streambus_proto_depIdxs = []int32{
 	0,   // 52: streambus.v1.Settlement.outcome:type_name -> streambus.v1.Settlement.Outcome
 	45,  // 53: streambus.v1.SettleJobsRequest.settlements:type_name -> streambus.v1.Settlement
 	52,  // 54: streambus.v1.DescribeQueueResponse.summary:type_name -> streambus.v1.QueueSummary
-	106, // 55: streambus.v1.DescribeQueueResponse.settings:type_name -> streambus.v1.DescribeQueueResponse.SettingsEntry
+	108, // 55: streambus.v1.DescribeQueueResponse.settings:type_name -> streambus.v1.DescribeQueueResponse.SettingsEntry
 	52,  // 56: streambus.v1.ListQueuesResponse.queues:type_name -> streambus.v1.QueueSummary
-	107, // 57: streambus.v1.CreateTopicRequest.configs:type_name -> streambus.v1.CreateTopicRequest.ConfigsEntry
-	108, // 58: streambus.v1.AlterTopicRequest.configs:type_name -> streambus.v1.AlterTopicRequest.ConfigsEntry
-	109, // 59: streambus.v1.DescribeTopicResponse.configs:type_name -> streambus.v1.DescribeTopicResponse.ConfigsEntry
-	110, // 60: streambus.v1.DescribeTopicResponse.partitions:type_name -> streambus.v1.DescribeTopicResponse.Partition
-	111, // 61: streambus.v1.DescribeGroupResponse.partitions:type_name -> streambus.v1.DescribeGroupResponse.Lag
+	109, // 57: streambus.v1.CreateTopicRequest.configs:type_name -> streambus.v1.CreateTopicRequest.ConfigsEntry
+	110, // 58: streambus.v1.AlterTopicRequest.configs:type_name -> streambus.v1.AlterTopicRequest.ConfigsEntry
+	111, // 59: streambus.v1.DescribeTopicResponse.configs:type_name -> streambus.v1.DescribeTopicResponse.ConfigsEntry
+	112, // 60: streambus.v1.DescribeTopicResponse.partitions:type_name -> streambus.v1.DescribeTopicResponse.Partition
+	113, // 61: streambus.v1.DescribeGroupResponse.partitions:type_name -> streambus.v1.DescribeGroupResponse.Lag
 	9,   // 62: streambus.v1.ResetOffsetsRequest.to:type_name -> streambus.v1.Start
 	10,  // 63: streambus.v1.ResetOffsetsResponse.offsets:type_name -> streambus.v1.Offsets
-	79,  // 64: streambus.v1.ProduceRequest.Open.marks:type_name -> streambus.v1.ProduceRequest.Open.MarksEntry
+	81,  // 64: streambus.v1.ProduceRequest.Open.marks:type_name -> streambus.v1.ProduceRequest.Open.MarksEntry
 	1,   // 65: streambus.v1.ProduceRequest.Append.records:type_name -> streambus.v1.Record
 	4,   // 66: streambus.v1.ProduceResponse.Appended.places:type_name -> streambus.v1.Places
-	84,  // 67: streambus.v1.ProduceResponse.Resend.refusals:type_name -> streambus.v1.ProduceResponse.Refusal
+	86,  // 67: streambus.v1.ProduceResponse.Resend.refusals:type_name -> streambus.v1.ProduceResponse.Refusal
 	16,  // 68: streambus.v1.ProduceResponse.Refusal.problem:type_name -> streambus.v1.Problem
-	90,  // 69: streambus.v1.ConsumeRequest.Join.retry:type_name -> streambus.v1.ConsumeRequest.Retry
-	91,  // 70: streambus.v1.ConsumeRequest.Join.finished:type_name -> streambus.v1.ConsumeRequest.Finished
-	102, // 71: streambus.v1.ConsumeResponse.Assignment.partitions:type_name -> streambus.v1.ConsumeResponse.Assignment.Partition
+	92,  // 69: streambus.v1.ConsumeRequest.Join.retry:type_name -> streambus.v1.ConsumeRequest.Retry
+	93,  // 70: streambus.v1.ConsumeRequest.Join.finished:type_name -> streambus.v1.ConsumeRequest.Finished
+	104, // 71: streambus.v1.ConsumeResponse.Assignment.partitions:type_name -> streambus.v1.ConsumeResponse.Assignment.Partition
 	16,  // 72: streambus.v1.ConsumeResponse.Enlisted.problem:type_name -> streambus.v1.Problem
 	5,   // 73: streambus.v1.RecordService.Send:input_type -> streambus.v1.SendRequest
 	7,   // 74: streambus.v1.RecordService.Produce:input_type -> streambus.v1.ProduceRequest
@@ -7330,49 +7476,51 @@ var file_streambus_v1_streambus_proto_depIdxs = []int32{
 	50,  // 91: streambus.v1.QueueService.ExplainJob:input_type -> streambus.v1.ExplainJobRequest
 	53,  // 92: streambus.v1.QueueService.DescribeQueue:input_type -> streambus.v1.DescribeQueueRequest
 	55,  // 93: streambus.v1.QueueService.ListQueues:input_type -> streambus.v1.ListQueuesRequest
-	57,  // 94: streambus.v1.AdminService.CreateTopic:input_type -> streambus.v1.CreateTopicRequest
-	59,  // 95: streambus.v1.AdminService.AlterTopic:input_type -> streambus.v1.AlterTopicRequest
-	61,  // 96: streambus.v1.AdminService.DeleteTopic:input_type -> streambus.v1.DeleteTopicRequest
-	63,  // 97: streambus.v1.AdminService.DescribeTopic:input_type -> streambus.v1.DescribeTopicRequest
-	65,  // 98: streambus.v1.AdminService.ListTopics:input_type -> streambus.v1.ListTopicsRequest
-	67,  // 99: streambus.v1.AdminService.ListGroups:input_type -> streambus.v1.ListGroupsRequest
-	69,  // 100: streambus.v1.AdminService.DescribeGroup:input_type -> streambus.v1.DescribeGroupRequest
-	71,  // 101: streambus.v1.AdminService.ResetOffsets:input_type -> streambus.v1.ResetOffsetsRequest
-	73,  // 102: streambus.v1.AdminService.DeleteGroup:input_type -> streambus.v1.DeleteGroupRequest
-	75,  // 103: streambus.v1.AdminService.DescribeCluster:input_type -> streambus.v1.DescribeClusterRequest
-	6,   // 104: streambus.v1.RecordService.Send:output_type -> streambus.v1.SendResponse
-	8,   // 105: streambus.v1.RecordService.Produce:output_type -> streambus.v1.ProduceResponse
-	12,  // 106: streambus.v1.RecordService.Subscribe:output_type -> streambus.v1.SubscribeResponse
-	15,  // 107: streambus.v1.RecordService.Consume:output_type -> streambus.v1.ConsumeResponse
-	18,  // 108: streambus.v1.TransactionService.InitTransactions:output_type -> streambus.v1.InitTransactionsResponse
-	20,  // 109: streambus.v1.TransactionService.EndTransaction:output_type -> streambus.v1.EndTransactionResponse
-	22,  // 110: streambus.v1.KeyService.GetKey:output_type -> streambus.v1.GetKeyResponse
-	24,  // 111: streambus.v1.KeyService.PutKey:output_type -> streambus.v1.PutKeyResponse
-	26,  // 112: streambus.v1.KeyService.ListKeys:output_type -> streambus.v1.ListKeysResponse
-	31,  // 113: streambus.v1.StreamService.CreateStream:output_type -> streambus.v1.CreateStreamResponse
-	33,  // 114: streambus.v1.StreamService.AppendStream:output_type -> streambus.v1.AppendStreamResponse
-	35,  // 115: streambus.v1.StreamService.ReadStream:output_type -> streambus.v1.ReadStreamResponse
-	37,  // 116: streambus.v1.StreamService.DescribeStream:output_type -> streambus.v1.DescribeStreamResponse
-	39,  // 117: streambus.v1.StreamService.DeleteStream:output_type -> streambus.v1.DeleteStreamResponse
-	41,  // 118: streambus.v1.QueueService.OpenQueue:output_type -> streambus.v1.OpenQueueResponse
-	43,  // 119: streambus.v1.QueueService.TakeJobs:output_type -> streambus.v1.TakeJobsResponse
-	47,  // 120: streambus.v1.QueueService.SettleJobs:output_type -> streambus.v1.SettleJobsResponse
-	49,  // 121: streambus.v1.QueueService.RenewJobs:output_type -> streambus.v1.RenewJobsResponse
-	51,  // 122: streambus.v1.QueueService.ExplainJob:output_type -> streambus.v1.ExplainJobResponse
-	54,  // 123: streambus.v1.QueueService.DescribeQueue:output_type -> streambus.v1.DescribeQueueResponse
-	56,  // 124: streambus.v1.QueueService.ListQueues:output_type -> streambus.v1.ListQueuesResponse
-	58,  // 125: streambus.v1.AdminService.CreateTopic:output_type -> streambus.v1.CreateTopicResponse
-	60,  // 126: streambus.v1.AdminService.AlterTopic:output_type -> streambus.v1.AlterTopicResponse
-	62,  // 127: streambus.v1.AdminService.DeleteTopic:output_type -> streambus.v1.DeleteTopicResponse
-	64,  // 128: streambus.v1.AdminService.DescribeTopic:output_type -> streambus.v1.DescribeTopicResponse
-	66,  // 129: streambus.v1.AdminService.ListTopics:output_type -> streambus.v1.ListTopicsResponse
-	68,  // 130: streambus.v1.AdminService.ListGroups:output_type -> streambus.v1.ListGroupsResponse
-	70,  // 131: streambus.v1.AdminService.DescribeGroup:output_type -> streambus.v1.DescribeGroupResponse
-	72,  // 132: streambus.v1.AdminService.ResetOffsets:output_type -> streambus.v1.ResetOffsetsResponse
-	74,  // 133: streambus.v1.AdminService.DeleteGroup:output_type -> streambus.v1.DeleteGroupResponse
-	76,  // 134: streambus.v1.AdminService.DescribeCluster:output_type -> streambus.v1.DescribeClusterResponse
-	104, // [104:135] is the sub-list for method output_type
-	73,  // [73:104] is the sub-list for method input_type
+	57,  // 94: streambus.v1.QueueService.RedriveQueue:input_type -> streambus.v1.RedriveQueueRequest
+	59,  // 95: streambus.v1.AdminService.CreateTopic:input_type -> streambus.v1.CreateTopicRequest
+	61,  // 96: streambus.v1.AdminService.AlterTopic:input_type -> streambus.v1.AlterTopicRequest
+	63,  // 97: streambus.v1.AdminService.DeleteTopic:input_type -> streambus.v1.DeleteTopicRequest
+	65,  // 98: streambus.v1.AdminService.DescribeTopic:input_type -> streambus.v1.DescribeTopicRequest
+	67,  // 99: streambus.v1.AdminService.ListTopics:input_type -> streambus.v1.ListTopicsRequest
+	69,  // 100: streambus.v1.AdminService.ListGroups:input_type -> streambus.v1.ListGroupsRequest
+	71,  // 101: streambus.v1.AdminService.DescribeGroup:input_type -> streambus.v1.DescribeGroupRequest
+	73,  // 102: streambus.v1.AdminService.ResetOffsets:input_type -> streambus.v1.ResetOffsetsRequest
+	75,  // 103: streambus.v1.AdminService.DeleteGroup:input_type -> streambus.v1.DeleteGroupRequest
+	77,  // 104: streambus.v1.AdminService.DescribeCluster:input_type -> streambus.v1.DescribeClusterRequest
+	6,   // 105: streambus.v1.RecordService.Send:output_type -> streambus.v1.SendResponse
+	8,   // 106: streambus.v1.RecordService.Produce:output_type -> streambus.v1.ProduceResponse
+	12,  // 107: streambus.v1.RecordService.Subscribe:output_type -> streambus.v1.SubscribeResponse
+	15,  // 108: streambus.v1.RecordService.Consume:output_type -> streambus.v1.ConsumeResponse
+	18,  // 109: streambus.v1.TransactionService.InitTransactions:output_type -> streambus.v1.InitTransactionsResponse
+	20,  // 110: streambus.v1.TransactionService.EndTransaction:output_type -> streambus.v1.EndTransactionResponse
+	22,  // 111: streambus.v1.KeyService.GetKey:output_type -> streambus.v1.GetKeyResponse
+	24,  // 112: streambus.v1.KeyService.PutKey:output_type -> streambus.v1.PutKeyResponse
+	26,  // 113: streambus.v1.KeyService.ListKeys:output_type -> streambus.v1.ListKeysResponse
+	31,  // 114: streambus.v1.StreamService.CreateStream:output_type -> streambus.v1.CreateStreamResponse
+	33,  // 115: streambus.v1.StreamService.AppendStream:output_type -> streambus.v1.AppendStreamResponse
+	35,  // 116: streambus.v1.StreamService.ReadStream:output_type -> streambus.v1.ReadStreamResponse
+	37,  // 117: streambus.v1.StreamService.DescribeStream:output_type -> streambus.v1.DescribeStreamResponse
+	39,  // 118: streambus.v1.StreamService.DeleteStream:output_type -> streambus.v1.DeleteStreamResponse
+	41,  // 119: streambus.v1.QueueService.OpenQueue:output_type -> streambus.v1.OpenQueueResponse
+	43,  // 120: streambus.v1.QueueService.TakeJobs:output_type -> streambus.v1.TakeJobsResponse
+	47,  // 121: streambus.v1.QueueService.SettleJobs:output_type -> streambus.v1.SettleJobsResponse
+	49,  // 122: streambus.v1.QueueService.RenewJobs:output_type -> streambus.v1.RenewJobsResponse
+	51,  // 123: streambus.v1.QueueService.ExplainJob:output_type -> streambus.v1.ExplainJobResponse
+	54,  // 124: streambus.v1.QueueService.DescribeQueue:output_type -> streambus.v1.DescribeQueueResponse
+	56,  // 125: streambus.v1.QueueService.ListQueues:output_type -> streambus.v1.ListQueuesResponse
+	58,  // 126: streambus.v1.QueueService.RedriveQueue:output_type -> streambus.v1.RedriveQueueResponse
+	60,  // 127: streambus.v1.AdminService.CreateTopic:output_type -> streambus.v1.CreateTopicResponse
+	62,  // 128: streambus.v1.AdminService.AlterTopic:output_type -> streambus.v1.AlterTopicResponse
+	64,  // 129: streambus.v1.AdminService.DeleteTopic:output_type -> streambus.v1.DeleteTopicResponse
+	66,  // 130: streambus.v1.AdminService.DescribeTopic:output_type -> streambus.v1.DescribeTopicResponse
+	68,  // 131: streambus.v1.AdminService.ListTopics:output_type -> streambus.v1.ListTopicsResponse
+	70,  // 132: streambus.v1.AdminService.ListGroups:output_type -> streambus.v1.ListGroupsResponse
+	72,  // 133: streambus.v1.AdminService.DescribeGroup:output_type -> streambus.v1.DescribeGroupResponse
+	74,  // 134: streambus.v1.AdminService.ResetOffsets:output_type -> streambus.v1.ResetOffsetsResponse
+	76,  // 135: streambus.v1.AdminService.DeleteGroup:output_type -> streambus.v1.DeleteGroupResponse
+	78,  // 136: streambus.v1.AdminService.DescribeCluster:output_type -> streambus.v1.DescribeClusterResponse
+	105, // [105:137] is the sub-list for method output_type
+	73,  // [73:105] is the sub-list for method input_type
 	73,  // [73:73] is the sub-list for extension type_name
 	73,  // [73:73] is the sub-list for extension extendee
 	0,   // [0:73] is the sub-list for field type_name
@@ -7429,14 +7577,14 @@ func file_streambus_v1_streambus_proto_init() {
 	}
 	file_streambus_v1_streambus_proto_msgTypes[44].OneofWrappers = []any{}
 	file_streambus_v1_streambus_proto_msgTypes[50].OneofWrappers = []any{}
-	file_streambus_v1_streambus_proto_msgTypes[110].OneofWrappers = []any{}
+	file_streambus_v1_streambus_proto_msgTypes[112].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_streambus_v1_streambus_proto_rawDesc), len(file_streambus_v1_streambus_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   111,
+			NumMessages:   113,
 			NumExtensions: 0,
 			NumServices:   6,
 		},

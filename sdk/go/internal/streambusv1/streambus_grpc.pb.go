@@ -845,6 +845,7 @@ const (
 	QueueService_ExplainJob_FullMethodName    = "/streambus.v1.QueueService/ExplainJob"
 	QueueService_DescribeQueue_FullMethodName = "/streambus.v1.QueueService/DescribeQueue"
 	QueueService_ListQueues_FullMethodName    = "/streambus.v1.QueueService/ListQueues"
+	QueueService_RedriveQueue_FullMethodName  = "/streambus.v1.QueueService/RedriveQueue"
 )
 
 // QueueServiceClient is the client API for QueueService service.
@@ -865,6 +866,9 @@ type QueueServiceClient interface {
 	ExplainJob(ctx context.Context, in *ExplainJobRequest, opts ...grpc.CallOption) (*ExplainJobResponse, error)
 	DescribeQueue(ctx context.Context, in *DescribeQueueRequest, opts ...grpc.CallOption) (*DescribeQueueResponse, error)
 	ListQueues(ctx context.Context, in *ListQueuesRequest, opts ...grpc.CallOption) (*ListQueuesResponse, error)
+	// Sends the queue's dead letters back, a page at a time. Each goes back once, whoever calls and however often.
+	// It needs the right to read the group, the jobs' topic and the dead-letter topic.
+	RedriveQueue(ctx context.Context, in *RedriveQueueRequest, opts ...grpc.CallOption) (*RedriveQueueResponse, error)
 }
 
 type queueServiceClient struct {
@@ -945,6 +949,16 @@ func (c *queueServiceClient) ListQueues(ctx context.Context, in *ListQueuesReque
 	return out, nil
 }
 
+func (c *queueServiceClient) RedriveQueue(ctx context.Context, in *RedriveQueueRequest, opts ...grpc.CallOption) (*RedriveQueueResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(RedriveQueueResponse)
+	err := c.cc.Invoke(ctx, QueueService_RedriveQueue_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // QueueServiceServer is the server API for QueueService service.
 // All implementations must embed UnimplementedQueueServiceServer
 // for forward compatibility.
@@ -963,6 +977,9 @@ type QueueServiceServer interface {
 	ExplainJob(context.Context, *ExplainJobRequest) (*ExplainJobResponse, error)
 	DescribeQueue(context.Context, *DescribeQueueRequest) (*DescribeQueueResponse, error)
 	ListQueues(context.Context, *ListQueuesRequest) (*ListQueuesResponse, error)
+	// Sends the queue's dead letters back, a page at a time. Each goes back once, whoever calls and however often.
+	// It needs the right to read the group, the jobs' topic and the dead-letter topic.
+	RedriveQueue(context.Context, *RedriveQueueRequest) (*RedriveQueueResponse, error)
 	mustEmbedUnimplementedQueueServiceServer()
 }
 
@@ -993,6 +1010,9 @@ func (UnimplementedQueueServiceServer) DescribeQueue(context.Context, *DescribeQ
 }
 func (UnimplementedQueueServiceServer) ListQueues(context.Context, *ListQueuesRequest) (*ListQueuesResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method ListQueues not implemented")
+}
+func (UnimplementedQueueServiceServer) RedriveQueue(context.Context, *RedriveQueueRequest) (*RedriveQueueResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method RedriveQueue not implemented")
 }
 func (UnimplementedQueueServiceServer) mustEmbedUnimplementedQueueServiceServer() {}
 func (UnimplementedQueueServiceServer) testEmbeddedByValue()                      {}
@@ -1141,6 +1161,24 @@ func _QueueService_ListQueues_Handler(srv interface{}, ctx context.Context, dec 
 	return interceptor(ctx, in, info, handler)
 }
 
+func _QueueService_RedriveQueue_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(RedriveQueueRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(QueueServiceServer).RedriveQueue(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: QueueService_RedriveQueue_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(QueueServiceServer).RedriveQueue(ctx, req.(*RedriveQueueRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // QueueService_ServiceDesc is the grpc.ServiceDesc for QueueService service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -1175,6 +1213,10 @@ var QueueService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "ListQueues",
 			Handler:    _QueueService_ListQueues_Handler,
+		},
+		{
+			MethodName: "RedriveQueue",
+			Handler:    _QueueService_RedriveQueue_Handler,
 		},
 	},
 	Streams:  []grpc.StreamDesc{},
