@@ -46,6 +46,10 @@ public final class GroupConsumer implements AutoCloseable {
    * @throws StreamBusException if an error has ended it
    */
   public void await() {
+    if (isInHandler()) {
+      throw new IllegalStateException(
+          "A handler can't await its own consumer; call close() instead");
+    }
     Futures.await(done);
   }
 
@@ -57,13 +61,17 @@ public final class GroupConsumer implements AutoCloseable {
   public void close() {
     stop();
     if (!isInHandler()) {
-      done.exceptionally(error -> null).join();
+      Exits.await(done, member::abandonIfOnlyExiting);
     }
   }
 
   void stop() {
     member.stop(null);
     onStop.run();
+  }
+
+  void abandon() {
+    member.abandon();
   }
 
   boolean isInHandler() {

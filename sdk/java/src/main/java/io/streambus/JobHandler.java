@@ -5,8 +5,8 @@ package io.streambus;
 public interface JobHandler {
   /**
    * Does a job. An exception leads to another attempt, unless it is a {@link
-   * PermanentFailureException}. A {@link RetryAfterException} says when. At the timeout, the thread
-   * is interrupted.
+   * PermanentFailureException}. A {@link RetryAfterException} says when. At the timeout, and at the
+   * limit of {@link StreamBus#close(java.time.Duration)}, the thread is interrupted.
    */
   void handle(Job job) throws Exception;
 }

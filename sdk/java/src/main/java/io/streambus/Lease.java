@@ -76,15 +76,11 @@ final class Lease {
   }
 
   void nack(long offset, Throwable error) {
-    String reason = error.toString();
-    if (reason.length() > 1000) {
-      reason = reason.substring(0, Character.isHighSurrogate(reason.charAt(999)) ? 999 : 1000);
-    }
     var nack =
         Nack.newBuilder()
             .setLease(grant.getId())
             .setOffset(offset)
-            .setReason(reason)
+            .setReason(Reasons.of(error))
             .setPermanent(error instanceof PermanentFailureException);
     call.send(ConsumeRequest.newBuilder().setNack(nack).build());
   }

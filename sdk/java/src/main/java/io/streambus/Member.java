@@ -39,6 +39,7 @@ final class Member {
   private String id = "";
   private Hooks.@Nullable Hook runningHook;
   private boolean stopping;
+  private boolean abandoned;
   private @Nullable Throwable failure;
 
   Member(Join join, Work work, Hooks hooks, Executor workers) {
@@ -142,7 +143,7 @@ final class Member {
 
   synchronized void stop(@Nullable Throwable cause) {
     stopping = true;
-    if (failure == null) {
+    if (failure == null && !abandoned) {
       failure = cause;
     }
     if (cause != null) {
@@ -156,7 +157,22 @@ final class Member {
   }
 
   synchronized boolean hasStopped() {
-    return stopping && running.isEmpty() && runningHook == null && hooks.isEmpty();
+    return abandoned || (stopping && running.isEmpty() && runningHook == null && hooks.isEmpty());
+  }
+
+  /** Stops without waiting for handlers and hooks. Their records stay unfinished. */
+  synchronized void abandon() {
+    leases.values().forEach(Lease::ack);
+    stopping = true;
+    abandoned = true;
+    handlerThreads.forEach(Thread::interrupt);
+    notifyAll();
+  }
+
+  synchronized void abandonIfOnlyExiting() {
+    if (!handlerThreads.isEmpty() && handlerThreads.stream().allMatch(Exits::isExiting)) {
+      abandon();
+    }
   }
 
   /** Returns a turn for this thread, or null after the time or a stop. Pass it to {@link #end}. */
@@ -217,7 +233,7 @@ final class Member {
         drop(lease);
       }
     }
-    if (runningHook == null && hasCapacity()) {
+    if (runningHook == null && hasCapacity() && !abandoned) {
       runningHook = hooks.next(revoked, stopping, this::isIdle);
       if (runningHook != null) {
         execute(runningHook.call(), this::endHook);
@@ -260,7 +276,10 @@ final class Member {
       } catch (Throwable e) {
         stop(e);
       } finally {
-        handlerThreads.remove(Thread.currentThread());
+        // Under the monitor, so that no interrupt reaches the thread's next task.
+        synchronized (this) {
+          handlerThreads.remove(Thread.currentThread());
+        }
         then.run();
       }
     });

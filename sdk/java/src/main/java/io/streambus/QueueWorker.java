@@ -1,5 +1,6 @@
 package io.streambus;
 
+import static io.streambus.LockProof.LOCK_MS;
 import static java.lang.System.Logger.Level.ERROR;
 import static java.lang.System.Logger.Level.WARNING;
 import static java.util.concurrent.TimeUnit.MILLISECONDS;
@@ -9,10 +10,14 @@ import io.streambus.v1.OpenQueueRequest;
 import io.streambus.v1.QueueServiceGrpc;
 import io.streambus.v1.RenewJobsRequest;
 import io.streambus.v1.SettleJobsRequest;
+import io.streambus.v1.SettleJobsResponse;
 import io.streambus.v1.Settlement;
 import io.streambus.v1.TakeJobsRequest;
 import java.util.ArrayDeque;
+import java.util.HashSet;
+import java.util.List;
 import java.util.Queue;
+import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BooleanSupplier;
@@ -20,9 +25,7 @@ import org.jspecify.annotations.Nullable;
 
 /** A running worker of a queue. It reconnects by itself, and keeps the JVM alive. */
 public final class QueueWorker implements AutoCloseable {
-  /** The jobs of a worker that has died go to another after this time. */
-  private static final int LOCK_MS = 10_000;
-
+  private static final int REOPEN_PAUSE_MS = 200;
   private static final int RENEWAL_MS = 2000;
   private static final int TAKE_WAIT_MS = 10_000;
 
@@ -39,6 +42,7 @@ public final class QueueWorker implements AutoCloseable {
   private final JobHandler handler;
   private final String id = "java-" + UUID.randomUUID();
   private final String label;
+  private final LockProof proof = new LockProof();
   private final CompletableFuture<Void> done = new CompletableFuture<>();
 
   // The lock guards the fields after it.
@@ -48,7 +52,10 @@ public final class QueueWorker implements AutoCloseable {
   /** Jobs that are taken and not settled. Each keeps its place in the concurrency. */
   private int held;
 
-  private int running;
+  /** A take is being repeated, so the worker may have locks beyond {@link #held}. */
+  private boolean repeating;
+
+  private final Set<JobAttempt> running = new HashSet<>();
   private boolean stopping;
   private boolean drained;
   private boolean abandoned;
@@ -87,6 +94,9 @@ public final class QueueWorker implements AutoCloseable {
    * @throws StreamBusException if an error has ended it
    */
   public void await() {
+    if (isInHandler()) {
+      throw new IllegalStateException("A handler can't await its own worker; call close() instead");
+    }
     Futures.await(done);
   }
 
@@ -98,12 +108,23 @@ public final class QueueWorker implements AutoCloseable {
   public void close() {
     stop();
     if (!isInHandler()) {
-      done.exceptionally(error -> null).join();
+      Exits.await(done, () -> attempts().forEach(JobAttempt::failIfExiting));
     }
   }
 
   void stop() {
     change(() -> stopping = true);
+  }
+
+  /** Gives the running jobs back. Call {@link #stop} first. */
+  void abandon() {
+    attempts().forEach(JobAttempt::abandon);
+  }
+
+  private List<JobAttempt> attempts() {
+    synchronized (lock) {
+      return List.copyOf(running);
+    }
   }
 
   boolean isInHandler() {
@@ -125,19 +146,23 @@ public final class QueueWorker implements AutoCloseable {
     }
   }
 
-  private void work() throws InterruptedException {
+  private boolean open() throws InterruptedException {
     var opened = persist(QueueServiceGrpc.getOpenQueueMethod(), opening, () -> stopping);
-    if (opened == null) {
-      return;
-    }
-    if (opened.hasWarning()) {
+    if (opened != null && opened.hasWarning()) {
       var warning = opened.getWarning();
       Connection.LOG.log(WARNING, warning.getMessage() + ". " + warning.getRemedy());
     }
+    return opened != null;
+  }
+
+  private void work() throws InterruptedException {
+    if (!open()) {
+      return;
+    }
     connection.workers.schedule(RENEWAL_MS, this::renew);
     var settled = CompletableFuture.runAsync(() -> orStop(this::settle), connection.workers);
-    orStop(this::take);
-    waitUntil(() -> running == 0);
+    orStop(this::takeAll);
+    waitUntil(running::isEmpty);
     change(() -> drained = true);
     // After this time the locks have run out anyway.
     settled.copy().completeOnTimeout(null, LOCK_MS, MILLISECONDS).join();
@@ -145,7 +170,7 @@ public final class QueueWorker implements AutoCloseable {
     settled.join();
   }
 
-  private void take() throws InterruptedException {
+  private void takeAll() throws InterruptedException {
     var request =
         TakeJobsRequest.newBuilder()
             .setQueue(opening.getQueue())
@@ -153,16 +178,40 @@ public final class QueueWorker implements AutoCloseable {
             .setWorker(id)
             .setWaitMs(TAKE_WAIT_MS)
             .setLockMs(LOCK_MS);
-    for (int number = 1; ; number = number == -1 ? 1 : number + 1) {
+    for (int number = 1; !holds(() -> stopping); number = number == -1 ? 1 : number + 1) {
       synchronized (lock) {
         waitUntil(() -> stopping || held < concurrency);
         request.setNumber(number).setMaxJobs(Math.min(concurrency - held, JOBS_PER_REQUEST));
       }
-      var taken = persist(QueueServiceGrpc.getTakeJobsMethod(), request.build(), () -> stopping);
-      if (taken == null) {
-        return;
+      take(request.build()).forEach(this::begin);
+      change(() -> repeating = false);
+    }
+  }
+
+  /**
+   * Repeats the request if its answer may be old, as after a freeze. The broker then returns only
+   * the jobs that the worker still has. Renewals during the repeat let even a slow answer pass.
+   */
+  private List<io.streambus.v1.Job> take(TakeJobsRequest request) throws InterruptedException {
+    try {
+      while (true) {
+        proof.beginTake();
+        var taken = persist(QueueServiceGrpc.getTakeJobsMethod(), request, () -> stopping);
+        if (taken == null || taken.getJobsCount() == 0) {
+          return List.of();
+        }
+        if (proof.isFresh()) {
+          return taken.getJobsList();
+        }
+        change(() -> repeating = true);
       }
-      taken.getJobsList().forEach(this::begin);
+    } catch (StreamBusException e) {
+      if (!e.isMissingQueue()) {
+        throw e;
+      }
+      Thread.sleep(REOPEN_PAUSE_MS);
+      open();
+      return List.of();
     }
   }
 
@@ -177,18 +226,24 @@ public final class QueueWorker implements AutoCloseable {
             HANDLING.remove();
           }
         };
-    var attempt = JobAttempt.start(connection.workers, wire, timeoutMs, task);
     synchronized (lock) {
+      // Starting thousands of threads takes time, so each job needs its own look.
+      if (stopping || !proof.isFresh()) {
+        change(() -> finished.add(JobAttempt.giveBack(wire)));
+      } else {
+        var attempt = new JobAttempt(wire);
+        var outcome = attempt.start(connection.workers, timeoutMs, task);
+        running.add(attempt);
+        var _ = outcome.thenAccept(settlement -> finish(attempt, settlement));
+      }
       held++;
-      running++;
     }
-    var _ = attempt.thenAccept(this::finish);
   }
 
-  private void finish(Settlement settlement) {
+  private void finish(JobAttempt attempt, Settlement settlement) {
     synchronized (lock) {
       finished.add(settlement);
-      change(() -> running--);
+      change(() -> running.remove(attempt));
     }
   }
 
@@ -209,13 +264,25 @@ public final class QueueWorker implements AutoCloseable {
         request.setLeave(drained && finished.isEmpty());
       }
       int count = request.getSettlementsCount();
-      var answer =
-          persist(QueueServiceGrpc.getSettleJobsMethod(), request.build(), () -> abandoned);
+      var answer = report(request.build());
       if (answer == null ? count > 0 : answer.getStaleCount() > 0) {
         Connection.LOG.log(
             WARNING, label + " has finished jobs that are not confirmed, so they may run again");
       }
       change(() -> held -= count);
+    }
+  }
+
+  /** The jobs of a deleted queue are gone, and the next take opens it again. */
+  private @Nullable SettleJobsResponse report(SettleJobsRequest request)
+      throws InterruptedException {
+    try {
+      return persist(QueueServiceGrpc.getSettleJobsMethod(), request, () -> abandoned);
+    } catch (StreamBusException e) {
+      if (!e.isMissingQueue()) {
+        throw e;
+      }
+      return null;
     }
   }
 
@@ -226,17 +293,19 @@ public final class QueueWorker implements AutoCloseable {
       if (abandoned || done.isDone()) {
         return;
       }
-      needed = held > 0;
+      needed = held > 0 || repeating;
     }
     var request =
         RenewJobsRequest.newBuilder()
             .setQueue(opening.getQueue())
             .setWorker(id)
             .setTimeoutMs(timeoutMs + GRACE_MS);
+    long sentMs = System.currentTimeMillis();
     CompletableFuture<?> renewed =
         needed
             ? new UnaryCall<>(connection, QueueServiceGrpc.getRenewJobsMethod(), request.build())
                 .start()
+                .thenRun(() -> proof.renewed(sentMs))
             : CompletableFuture.completedFuture(null);
     var _ =
         renewed.whenComplete(

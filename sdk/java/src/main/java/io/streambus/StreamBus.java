@@ -18,12 +18,16 @@ import java.util.concurrent.CompletableFuture;
  * each one that blocks takes a thread. Cancelling a future doesn't withdraw its request.
  */
 public final class StreamBus implements AutoCloseable {
+  private static final Duration MAX_CLOSE = Duration.ofDays(24);
+
   private final Connection connection;
   private final Producer producer;
+  private final JobSender jobs;
 
   StreamBus(Connection connection) {
     this.connection = connection;
     producer = new Producer(connection, "");
+    jobs = new JobSender(connection, producer);
   }
 
   /** Connects with the defaults of {@link #builder}. */
@@ -88,7 +92,7 @@ public final class StreamBus implements AutoCloseable {
 
   /** Returns a handle for a work queue on this topic, which gets the partitions if it is new. */
   public WorkQueue queue(String name, String topic, int partitions) {
-    return new WorkQueue(connection, producer, name, topic, partitions);
+    return new WorkQueue(connection, jobs, name, topic, partitions);
   }
 
   /** Takes over a transactional id. That fences its older users, and aborts what they left open. */
@@ -122,15 +126,15 @@ public final class StreamBus implements AutoCloseable {
   }
 
   /**
-   * Stops consumers, workers and subscriptions, waits for all answers, and disconnects. If a
-   * handler calls it, that happens after the handler has returned.
+   * Stops consumers and workers, and waits for their handlers, which can still use the client. Then
+   * it ends subscriptions, waits for all answers, and disconnects. If a handler calls it, that
+   * happens after the handler has returned.
    *
    * @throws StreamBusException the first failure of a {@link #write} since the last flush
    */
   @Override
   public void close() {
-    connection.consumers.forEach(GroupConsumer::stop);
-    connection.queueWorkers.forEach(QueueWorker::stop);
+    stop();
     if (connection.consumers.stream().anyMatch(GroupConsumer::isInHandler)
         || connection.queueWorkers.stream().anyMatch(QueueWorker::isInHandler)) {
       var closer = new Thread(this::close, "streambus-close");
@@ -145,5 +149,28 @@ public final class StreamBus implements AutoCloseable {
     } finally {
       connection.close();
     }
+  }
+
+  /**
+   * Closes with a limit on the wait for handlers. After it, they are interrupted, and their jobs
+   * and records go back without losing an attempt.
+   *
+   * @throws StreamBusException the first failure of a {@link #write} since the last flush
+   */
+  public void close(Duration timeout) {
+    long timeoutMs = Check.between("timeout", timeout, Duration.ZERO, MAX_CLOSE).toMillis();
+    stop();
+    connection.workers.schedule(
+        timeoutMs,
+        () -> {
+          connection.consumers.forEach(GroupConsumer::abandon);
+          connection.queueWorkers.forEach(QueueWorker::abandon);
+        });
+    close();
+  }
+
+  private void stop() {
+    connection.consumers.forEach(GroupConsumer::stop);
+    connection.queueWorkers.forEach(QueueWorker::stop);
   }
 }

@@ -84,6 +84,10 @@ public final class StreamBusException extends RuntimeException {
     return code == Status.Code.UNAVAILABLE || code == Status.Code.DEADLINE_EXCEEDED;
   }
 
+  boolean isMissingQueue() {
+    return isNamed("UNKNOWN_TOPIC_OR_PARTITION", "GROUP_ID_NOT_FOUND");
+  }
+
   boolean isNamed(String... names) {
     return List.of(names).contains(name);
   }

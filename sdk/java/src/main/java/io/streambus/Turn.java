@@ -1,6 +1,5 @@
 package io.streambus;
 
-import static java.lang.System.Logger.Level.WARNING;
 import static java.util.concurrent.TimeUnit.MILLISECONDS;
 import static java.util.concurrent.TimeUnit.NANOSECONDS;
 
@@ -95,7 +94,7 @@ final class Turn {
       }
     }
     ReceivedRecord record = received(nextIndex - 1);
-    Connection.LOG.log(WARNING, "Attempt " + record.attempt() + " failed for " + record, error);
+    Reasons.log("Attempt " + record.attempt() + " failed for " + record, error);
   }
 
   CompletableFuture<Void> enlist(String producer) {

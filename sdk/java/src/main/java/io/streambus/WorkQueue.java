@@ -2,11 +2,11 @@ package io.streambus;
 
 import static java.util.Objects.requireNonNull;
 
-import io.grpc.Status;
 import io.streambus.v1.DescribeQueueRequest;
 import io.streambus.v1.ExplainJobRequest;
 import io.streambus.v1.OpenQueueRequest;
 import io.streambus.v1.QueueServiceGrpc;
+import io.streambus.v1.RedriveQueueRequest;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.concurrent.CompletableFuture;
@@ -15,21 +15,19 @@ import java.util.concurrent.CompletableFuture;
  * A queue that hands jobs to any number of workers; see docs/using/queues.md. Its topic, its share
  * group and its topic for dead letters are created at first use. It is thread-safe.
  *
- * <p>The first {@code add} blocks until the queue is open, so keep the handle.
+ * <p>Handles are cheap. A client's first {@code add} to a queue blocks until the queue is open.
  */
 public final class WorkQueue {
   private static final Duration MAX_DELAY = Duration.ofDays(366);
+  private static final int REDRIVE_MS = 60_000;
 
   private final Connection connection;
-  private final Producer producer;
+  private final JobSender jobs;
   private final OpenQueueRequest opening;
 
-  /** It is -1 until the queue is open. */
-  private volatile long maxDelayMs = -1;
-
-  WorkQueue(Connection connection, Producer producer, String name, String topic, int partitions) {
+  WorkQueue(Connection connection, JobSender jobs, String name, String topic, int partitions) {
     this.connection = connection;
-    this.producer = producer;
+    this.jobs = jobs;
     opening =
         OpenQueueRequest.newBuilder()
             .setQueue(requireNonNull(name, "name"))
@@ -48,10 +46,12 @@ public final class WorkQueue {
     return add(job, Duration.between(Instant.now(), due), due);
   }
 
-  /** Adds a job that waits this long, up to 366 days. */
+  /** Adds a job that waits this long, up to 366 days. A negative delay means now. */
   public CompletableFuture<String> add(NewRecord job, Duration delay) {
-    Check.between("delay", delay, Duration.ZERO, MAX_DELAY);
-    return add(job, delay, Instant.now().plus(delay));
+    var wait =
+        Check.between(
+            "delay", delay.isNegative() ? Duration.ZERO : delay, Duration.ZERO, MAX_DELAY);
+    return add(job, wait, Instant.now().plus(wait));
   }
 
   private CompletableFuture<String> add(NewRecord job, Duration delay, Instant due) {
@@ -59,34 +59,9 @@ public final class WorkQueue {
     Check.that(
         !delayed || !job.wire.hasTimestampMs(),
         "A delayed job has a timestamp; leave it out, because the due time takes its place");
-    try {
-      open(delayed ? delay : Duration.ZERO);
-    } catch (StreamBusException e) {
-      return CompletableFuture.failedFuture(e.notStored());
-    }
     NewRecord record = delayed ? job.withTimestamp(due).withHeader("streambus-delay", "") : job;
-    return producer
-        .send(opening.getTopic(), record)
+    return jobs.send(opening, record, delay)
         .thenApply(receipt -> receipt.partition() + ":" + receipt.offset());
-  }
-
-  /** Asks again before it refuses a delay, because the topic may have a longer limit by now. */
-  private void open(Duration delay) {
-    if (delay.compareTo(Duration.ofMillis(maxDelayMs)) <= 0) {
-      return;
-    }
-    var opened = Futures.await(connection.call(QueueServiceGrpc.getOpenQueueMethod(), opening));
-    maxDelayMs = opened.getMaxDelayMs();
-    Duration limit = Duration.ofMillis(opened.getMaxDelayMs());
-    if (delay.compareTo(limit) > 0) {
-      throw new StreamBusException(
-          Status.Code.INVALID_ARGUMENT,
-          "INVALID_TIMESTAMP",
-          "The job's delay is %s, but topic %s allows %s."
-              .formatted(delay, opening.getTopic(), limit),
-          "Set the topic's delay.max.ms, up to 366d.",
-          null);
-    }
   }
 
   /** Begins to configure a worker. */
@@ -109,6 +84,38 @@ public final class WorkQueue {
     return connection
         .call(QueueServiceGrpc.getExplainJobMethod(), request.build())
         .thenApply(JobExplanation::of);
+  }
+
+  /** Sends the queue's dead letters back. Each goes back once, whoever calls and however often. */
+  public CompletableFuture<Redriven> redrive() {
+    return redrive("", false);
+  }
+
+  /**
+   * Sends some dead letters back.
+   *
+   * @param filter see docs/using/filters.md; an empty one matches all
+   * @param toTopic if the topic has deleted a letter's job, add the letter's copy as a new job
+   */
+  public CompletableFuture<Redriven> redrive(String filter, boolean toTopic) {
+    var request =
+        RedriveQueueRequest.newBuilder()
+            .setQueue(opening.getQueue())
+            .setFilter(filter)
+            .setToTopic(toTopic);
+    return connection.track(() -> redrive(request, new Redriven(0, 0)));
+  }
+
+  private CompletableFuture<Redriven> redrive(RedriveQueueRequest.Builder request, Redriven sum) {
+    return new UnaryCall<>(connection, QueueServiceGrpc.getRedriveQueueMethod(), request.build())
+        .timeoutMs(REDRIVE_MS)
+        .start()
+        .thenCompose(page -> {
+          var total = new Redriven(sum.sent() + page.getSent(), sum.missing() + page.getMissing());
+          return page.getNext().isEmpty()
+              ? CompletableFuture.completedFuture(total)
+              : redrive(request.setAfter(page.getNext()), total);
+        });
   }
 
   /** Returns the counts of the queue's jobs, and its settings. */

@@ -73,17 +73,25 @@ public final class Driver {
       switch (args[0]) {
         case "produce" -> produce(client, args[2]);
         case "subscribe" -> subscribe(client, args[2]);
-        case "consume" ->
-            await(consumer(client, args).start(record -> work(record, Long.parseLong(args[5]))));
+        case "consume" -> {
+          var consumer =
+              consumer(client, args).start(record -> work(client, record, Long.parseLong(args[5])));
+          stopAtEndOfInput(client, consumer::close);
+          consumer.await();
+        }
         case "consume-batches" ->
             await(
                 consumer(client, args)
                     .maxBatchSize(Integer.parseInt(args[5]))
                     .startBatches(Driver::work));
-        case "add" -> Queues.add(client.queue(args[2]));
+        case "add" -> Queues.add(client, args[2]);
+        case "redrive" -> {
+          var redriven = client.queue(args[2]).redrive(args[3], false).join();
+          OUT.println("redriven " + redriven.sent() + " " + redriven.missing());
+        }
         case "work" -> {
-          var worker = Queues.work(client.queue(args[2]), args);
-          atEndOfInput(worker::close);
+          var worker = Queues.work(client, args);
+          stopAtEndOfInput(client, worker::close);
           worker.await();
         }
         case "iterate" -> iterate(client, args);
@@ -185,12 +193,14 @@ public final class Driver {
                 record.text()));
   }
 
-  private static void work(ReceivedRecord record, long workMs) throws InterruptedException {
+  private static void work(StreamBus client, ReceivedRecord record, long workMs)
+      throws InterruptedException {
     print("begin", record);
     if ("crash".equals(record.text())) {
       Runtime.getRuntime().halt(3);
     }
     Thread.sleep(workMs);
+    obey(client, String.valueOf(record.text()));
     refusePoison(record);
     print("end", record);
   }
@@ -232,6 +242,27 @@ public final class Driver {
   private static void await(GroupConsumer consumer) {
     atEndOfInput(consumer::close);
     consumer.await();
+  }
+
+  private static void stopAtEndOfInput(StreamBus client, Runnable stop) {
+    var limit = setting("CLOSE_MS").map(Driver::millis);
+    atEndOfInput(limit.isEmpty() ? stop : () -> client.close(limit.get()));
+  }
+
+  /** Does what the values close, forward, hang and wrapped ask for. */
+  static void obey(StreamBus client, String value) throws InterruptedException {
+    if (value.equals("close")) {
+      client.close();
+    }
+    switch (value) {
+      case "close", "forward" -> {
+        Thread.sleep(300);
+        client.send("results", NewRecord.of(value)).join();
+      }
+      case "hang" -> Thread.sleep(Duration.ofHours(1));
+      case "wrapped" -> throw new AssertionError("", new IOException("the disk is full"));
+      default -> {}
+    }
   }
 
   private static void atEndOfInput(Runnable stop) {

@@ -7,8 +7,8 @@ import io.streambus.NewRecord;
 import io.streambus.PermanentFailureException;
 import io.streambus.QueueWorker;
 import io.streambus.RetryAfterException;
+import io.streambus.StreamBus;
 import io.streambus.StreamBusException;
-import io.streambus.WorkQueue;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
@@ -20,13 +20,14 @@ import java.util.concurrent.CompletionException;
 final class Queues {
   private Queues() {}
 
-  static void add(WorkQueue queue) throws IOException {
+  static void add(StreamBus client, String name) throws IOException {
     var input = new BufferedReader(new InputStreamReader(System.in, UTF_8));
     try {
       for (String line = input.readLine(); line != null; line = input.readLine()) {
         String[] words = line.split(" ", 3);
         var job = NewRecord.of(words[0], words[1]).withHeader("from", "driver");
         long ms = Long.parseLong(words[2].replace("@", ""));
+        var queue = client.queue(name);
         var added =
             words[2].startsWith("@")
                 ? queue.add(job, Instant.ofEpochMilli(ms))
@@ -37,12 +38,13 @@ final class Queues {
     } catch (CompletionException e) {
       throw e.getCause() instanceof StreamBusException cause ? cause : e;
     }
-    var info = queue.describe().join();
+    var info = client.queue(name).describe().join();
     Driver.OUT.println("unfinished " + (info.waiting() + info.delayed()));
   }
 
-  static QueueWorker work(WorkQueue queue, String[] args) {
-    return queue
+  static QueueWorker work(StreamBus client, String[] args) {
+    return client
+        .queue(args[2])
         .worker()
         .concurrency(Integer.parseInt(args[3]))
         .timeout(Duration.ofMillis(Long.parseLong(args[4])))
@@ -50,10 +52,10 @@ final class Queues {
         .attempts(3)
         .backoff(Duration.ofMillis(10), Duration.ofMillis(50))
         .deadLetters("dead")
-        .start(Queues::handle);
+        .start(job -> handle(client, job));
   }
 
-  private static void handle(Job job) throws InterruptedException {
+  private static void handle(StreamBus client, Job job) throws InterruptedException {
     String value = job.text();
     String line = "%s %s %s %s".formatted(job.id(), job.attempt(), job.keyText(), value);
     Driver.OUT.println("begin " + line);
@@ -61,9 +63,10 @@ final class Queues {
       case "poison" -> throw new IllegalStateException("the job is poison");
       case "reject" -> throw new PermanentFailureException("the job is useless");
       case "later" -> throw new RetryAfterException("the job is early", Duration.ofHours(1));
-      default ->
-          Thread.sleep(job.attempt() == 1 && value.matches("\\d+") ? Long.parseLong(value) : 0);
+      default -> Driver.obey(client, value);
     }
+    String ms = value.replace("block-", "");
+    Thread.sleep(job.attempt() == 1 && ms.matches("\\d+") ? Long.parseLong(ms) : 0);
     Driver.OUT.println("end " + line);
   }
 }
