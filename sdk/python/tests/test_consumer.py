@@ -85,14 +85,25 @@ def test_commits_its_work_after_a_broken_call(client: Client, proxy: Proxy, topi
 
 @pytest.mark.parametrize(
     ("signals", "output", "offset"),
-    [("SIGINT", "returned", 2), ("SIGTERM", "returned", 2), ("SIGINT SIGINT", "raised", 1)],
+    [
+        ("SIGINT", "returned", 2),
+        ("SIGTERM", "returned", 2),
+        ("SIGINT SIGINT SIGTERM", "returned", 2),
+        ("SIGINT later SIGINT", "raised", 1),
+    ],
 )
 def test_stops_on_a_signal(client: Client, server: str, topic: str, signals: str, output: str, offset: int) -> None:
     fill(client, topic, "", signals, "")
     code = """
+        from types import SimpleNamespace
+        from streambus._blocking import dispatcher
+        clock = dispatcher.time = SimpleNamespace(monotonic=lambda: 0, sleep=lambda _: None)
         def handle(record):
             for name in record.text.split():
-                signal.raise_signal(signal.Signals[name])
+                if name == "later":
+                    clock.monotonic = lambda: 1
+                else:
+                    signal.raise_signal(signal.Signals[name])
         try:
             with streambus.connect(server) as client:
                 client.consumer(topic, topic).run(handle)
@@ -124,10 +135,11 @@ def test_refuses_an_async_handler(client: Client, topic: str) -> None:
         client.consumer(topic, topic).run(lambda record: sys.exit(record.text))
 
 
-def test_refuses_to_close_the_client_in_a_handler(client: Client, topic: str) -> None:
-    fill(client, topic, "a")
-    with pytest.raises(InvalidArgumentError, match=r"Call consumer\.stop"):
-        client.consumer(topic, topic).run(lambda _: client.close())
+def test_a_handler_can_close_its_client(client: Client, server: str, topic: str) -> None:
+    fill(client, topic, "a", "b")
+    with streambus.connect(server) as other:
+        other.consumer(topic, topic).run(lambda _: other.close())
+    assert committed(client, topic) == [1]
 
 
 def test_raises_a_final_error(client: Client, topic: str) -> None:

@@ -1,5 +1,6 @@
 """The driver of the shared behaviour test and the benchmark; see test/sdk/README.md."""
 
+import asyncio
 import logging
 import os
 import sys
@@ -46,6 +47,23 @@ def at_end_of_input(action: Callable[[], None]) -> None:
     threading.Thread(target=watch, daemon=True).start()
 
 
+def stop_at_end_of_input(client: Client, stop: Callable[[], None]) -> None:
+    limit = seconds("DRIVER_CLOSE_MS")
+    at_end_of_input(stop if limit is None else lambda: client.close(limit))
+
+
+def obey(client: Client, value: str) -> None:
+    if value == "close":
+        client.close()
+    if value in ("close", "forward"):
+        time.sleep(0.3)
+        client.send("results", value)
+    if value == "hang":
+        time.sleep(3600)
+    if value == "wrapped":
+        raise RuntimeError from BaseExceptionGroup("", [OSError("the disk is full")])
+
+
 def produce(client: Client, topic: str) -> None:
     def report(number: int, receipt: streambus.Receipt) -> None:
         try:
@@ -85,7 +103,7 @@ def create_consumer(client: Client, group: str, topic: str, dead: str | None) ->
         on_revoke=hook("revoked"),
         on_lost=hook("lost"),
     )
-    at_end_of_input(consumer.stop)
+    stop_at_end_of_input(client, consumer.stop)
     return consumer
 
 
@@ -100,6 +118,7 @@ def consume(client: Client, group: str, topic: str, dead: str, work_ms: str) -> 
         if record.value == b"crash":
             os._exit(3)
         time.sleep(int(work_ms) / 1000)
+        obey(client, record.text)
         refuse_poison(record)
         say("end", *describe(record))
 
@@ -134,13 +153,13 @@ def transform(client: Client, group: str, topic: str, dead: str, to: str, transa
 
 
 def add(client: Client, name: str) -> None:
-    queue = client.queue(name)
     for key, value, when in map(str.split, sys.stdin):
         span = timedelta(milliseconds=int(when.lstrip("@")))
         at = datetime.fromtimestamp(0, UTC) + span if when.startswith("@") else None
+        queue = client.queue(name)
         job_id = queue.add(value, key=key, headers={"from": "driver"}, at=at, delay=None if at else span)
         say("added", job_id, queue.why(job_id).reason)
-    info = queue.describe()
+    info = client.queue(name).describe()
     say("unfinished", info.waiting + info.delayed)
 
 
@@ -156,14 +175,36 @@ def work(client: Client, name: str, concurrency: str, timeout_ms: str) -> None:
         say("begin", *words)
         if job.text in failures:
             raise failures[job.text]()
+        obey(client, job.text)
         if job.text.isdigit() and job.attempt == 1:
             time.sleep(int(job.text) / 1000)
         say("end", *words)
 
     queue, retry = client.queue(name), streambus.Retry(attempts=3, min_backoff=0.01, max_backoff=0.05)
-    at_end_of_input(queue.stop)
+    stop_at_end_of_input(client, queue.stop)
     timeout = int(timeout_ms) / 1000
     queue.work(handle, concurrency=int(concurrency), order_by="key", retry=retry, dead_letters="dead", timeout=timeout)
+
+
+async def work_on_one_thread(servers: str, name: str, concurrency: str, timeout_ms: str) -> None:
+    async def handle(job: streambus.Job) -> None:
+        words = job.id, job.attempt, (job.key or b"").decode(), job.text
+        say("begin", *words)
+        if job.text.startswith("block-"):
+            await asyncio.sleep(0.01)
+            time.sleep(int(job.text.removeprefix("block-")) / 1000)
+            await asyncio.sleep(0.01)
+        say("end", *words)
+
+    async with streambus.aio.connect(servers) as client:
+        queue = client.queue(name)
+        at_end_of_input(queue.stop)
+        await queue.work(handle, concurrency=int(concurrency), timeout=int(timeout_ms) / 1000)
+
+
+def redrive(client: Client, name: str, condition: str) -> None:
+    redriven = client.queue(name).redrive(filter=condition)
+    say("redriven", redriven.sent, redriven.missing)
 
 
 def measure(write: Callable[..., object], flush: Callable[[], object], topic: str, count: str, size: str) -> None:
@@ -216,6 +257,7 @@ COMMANDS: dict[str, Callable[..., None]] = {
     "transform": transform,
     "add": add,
     "work": work,
+    "redrive": redrive,
     "bench": bench,
 }
 
@@ -240,6 +282,9 @@ def main(command: str, servers: str, *arguments: str) -> None:
     if endpoint := os.environ.get("DRIVER_OTLP_ENDPOINT"):
         export_spans(endpoint)
     logging.basicConfig()
+    if os.environ.get("DRIVER_ONE_THREAD") == "on":
+        asyncio.run(work_on_one_thread(servers, *arguments))
+        return
     try:
         with connect(servers) as client:
             COMMANDS[command](client, *arguments)

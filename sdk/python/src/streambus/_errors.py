@@ -128,6 +128,11 @@ def refused(name: str, message: str, remedy: str) -> StreamBusError:
     return InvalidArgumentError(StatusCode.INVALID_ARGUMENT, name, message, remedy)
 
 
+def is_missing(error: StreamBusError) -> bool:
+    """Return whether a queue has lost its topic or its group."""
+    return error.name in ("UNKNOWN_TOPIC_OR_PARTITION", "GROUP_ID_NOT_FOUND")
+
+
 def trailer(error: AioRpcError, name: str) -> str:
     metadata = error.trailing_metadata()
     return unquote(metadata.get(name) or "") if metadata else ""

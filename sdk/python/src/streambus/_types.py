@@ -103,6 +103,19 @@ class Job(Record):
 
 
 @dataclass(frozen=True)
+class Redriven:
+    """The counts of `Queue.redrive`.
+
+    Attributes:
+        sent: The letters that this call sent back.
+        missing: The letters that stay, because the topic has deleted their jobs.
+    """
+
+    sent: int
+    missing: int
+
+
+@dataclass(frozen=True)
 class Explanation:
     """Why a job is where it is.
 

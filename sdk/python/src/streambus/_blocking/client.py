@@ -35,14 +35,26 @@ class Client(Sender, Facade[aio.Client]):
     keys = wrapping(aio.Client.keys, Keys)
     stream = wrapping(aio.Client.stream, Stream)
 
-    def close(self) -> None:
-        """Stop consumers and workers, flush, and disconnect. It raises what `flush` raises. It also runs at exit."""
-        atexit.unregister(self.close)
-        if not bridge.is_forked:
-            for member in wait(self._inner._stop_members()):
-                if member.iteration:
-                    member.iteration.end_if_unattended()
-            wait(self._inner.close())
+    def close(self, timeout: float | None = None) -> None:
+        """Stop consumers and workers, wait for their handlers, flush, and disconnect. It raises what `flush` raises.
+
+        The handlers can use the client until they end. If one of them calls this, it only flushes, and the rest follows
+        in the background. It also runs at exit.
+
+        Args:
+            timeout: After this many seconds, the unfinished jobs and records go back without losing an attempt. Their
+                handlers keep running, because nothing can cancel a thread.
+        """
+        if bridge.is_forked:
+            atexit.unregister(self.close)
+            return
+        members = wait(self._inner._stop_members(timeout))
+        if not wait(self._inner._is_in_handler()):
+            atexit.unregister(self.close)
+        for member in members:
+            if member.iteration:
+                member.iteration.end_if_unattended()
+        wait(self._inner.close(timeout))
 
     def __enter__(self) -> Self:
         return self

@@ -27,7 +27,7 @@ class Consumer:
         runs on this thread, or on a pool of threads if `concurrency` is above 1.
 
         On the main thread, Ctrl-C and SIGTERM work like `stop`, unless the program handles them itself. A second signal
-        has its usual effect.
+        has its usual effect, unless it comes within half a second.
         """
         dispatcher = Dispatcher(self._member)
         dispatcher.serve(self._member.run(lambda turn: dispatcher.hand_over(turn.run, handler), dispatcher.run_hook))

@@ -3,6 +3,7 @@
 import asyncio
 import signal
 import threading
+import time
 from collections.abc import Callable, Coroutine, Iterator
 from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import contextmanager
@@ -12,8 +13,12 @@ from queue import SimpleQueue
 from typing import Any
 
 from .._core.assignment import HookCall
+from .._core.job import Job
 from .._core.member import Member
 from .bridge import submit
+
+# A terminal and a wrapper may each pass on the same request to stop.
+_ECHO_SECONDS = 0.5
 
 
 class Dispatcher:
@@ -46,7 +51,8 @@ class Dispatcher:
     def serve(self, membership: Coroutine[Any, Any, None]) -> None:
         member = self._member
         pool = ThreadPoolExecutor(member.concurrency, "streambus-handler")
-        with stop_on_signals(member.stop):
+        # The program's own signal handler may close the client on this thread, which the member needs.
+        with stop_on_signals(member.stop), Job(member).as_current():
             ended = self.start(membership)
             try:
                 while job := self.jobs.get():
@@ -68,20 +74,29 @@ class Dispatcher:
 @contextmanager
 def stop_on_signals(stop: Callable[[], None]) -> Iterator[None]:
     defaults: dict[int, Any] = {signal.SIGINT: signal.default_int_handler, signal.SIGTERM: signal.SIG_DFL}
+    echoes_until: float | None = None
 
     def restore() -> None:
         for number, default in defaults.items():
             if signal.getsignal(number) is handle:
                 signal.signal(number, default)
 
-    def handle(*_: object) -> None:
-        restore()
-        stop()
+    def handle(number: int, _: object) -> None:
+        nonlocal echoes_until
+        if echoes_until is None:
+            echoes_until = time.monotonic() + _ECHO_SECONDS
+            stop()
+        elif time.monotonic() >= echoes_until:
+            restore()
+            signal.raise_signal(number)
 
     for number, default in defaults.items():
         if threading.current_thread() is threading.main_thread() and signal.getsignal(number) is default:
             signal.signal(number, handle)
     try:
         yield
+        # Otherwise the echo could end the process before it has closed the client.
+        if echoes_until is not None:
+            time.sleep(max(0, echoes_until - time.monotonic()))
     finally:
         restore()

@@ -16,10 +16,11 @@ from .dispatcher import stop_on_signals
 
 
 class Queue(Facade[aio.Queue]):
-    """A queue of jobs, from `Client.queue`. Keep it, because its first job makes one more call."""
+    """A queue of jobs, from `Client.queue`. Handles are cheap, and need no closing."""
 
     add = blocking(aio.Queue.add)
     why = blocking(aio.Queue.why)
+    redrive = blocking(aio.Queue.redrive)
     describe = blocking(aio.Queue.describe)
 
     def work(
@@ -37,7 +38,7 @@ class Queue(Facade[aio.Queue]):
         The handler runs on a pool of threads. At the timeout the attempt fails, but its handler keeps running.
 
         On the main thread, Ctrl-C and SIGTERM work like `stop`, unless the program handles them itself. A second signal
-        has its usual effect.
+        has its usual effect, unless it comes within half a second.
         """
         worker = wait(self._inner._new_worker(handler, concurrency, order_by, retry, dead_letters, timeout))
         threads = _Threads()

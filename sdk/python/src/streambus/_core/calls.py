@@ -217,6 +217,13 @@ async def call[Response: Message](
         raise retrier.timed_out(name, seconds) from None
 
 
+def call_from_thread(connection: Connection, request: Message, seconds: float) -> None:
+    """Make one attempt without the event loop, on a connection of its own."""
+    with connection.create_blocking_channel() as channel:
+        method: Any = channel.unary_unary(_PATHS[request.DESCRIPTOR.name])
+        method(request.SerializeToString(), timeout=seconds, metadata=connection.metadata)
+
+
 def is_cancelling() -> bool:
     """Return whether a CancelledError is meant for this task, and not just the result of something that it awaits."""
     task = asyncio.current_task()

@@ -206,15 +206,25 @@ class Connection:
         is_safe = address.is_loopback or self._credentials or self.options.allow_plaintext_token
         return bool(is_safe or not self._token_source)
 
+    def create_blocking_channel(self) -> grpc.Channel:
+        target, options = f"dns:///{self.address}", self._channel_options(self.address)
+        if self._credentials:
+            return grpc.secure_channel(target, self._credentials, options)
+        return grpc.insecure_channel(target, options)
+
     def _create_channel(self, address: Address) -> Channel:
-        tls, compression = self._tls, grpc.Compression.Gzip if self.options.compression else None
-        # A proxy from the environment would take a plaintext token off this machine.
-        options = [*_OPTIONS.items(), ("grpc.enable_http_proxy", int(not address.is_loopback))]
-        if tls and tls.server_name:
-            options.append(("grpc.ssl_target_name_override", tls.server_name))
+        options = self._channel_options(address)
+        compression = grpc.Compression.Gzip if self.options.compression else None
         if self._credentials:
             return grpc.aio.secure_channel(f"dns:///{address}", self._credentials, options, compression)
         return grpc.aio.insecure_channel(f"dns:///{address}", options, compression)
+
+    def _channel_options(self, address: Address) -> list[tuple[str, int | str]]:
+        # A proxy from the environment would take a plaintext token off this machine.
+        options = [*_OPTIONS.items(), ("grpc.enable_http_proxy", int(not address.is_loopback))]
+        if self._tls and self._tls.server_name:
+            options.append(("grpc.ssl_target_name_override", self._tls.server_name))
+        return options
 
     def _unreachable(self, causes: str) -> UnavailableError:
         name = "NETWORK_EXCEPTION"

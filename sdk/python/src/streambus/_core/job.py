@@ -25,20 +25,27 @@ class Job:
         self.is_handling = False
 
     @contextmanager
-    def _handling(self) -> Iterator[None]:
+    def as_current(self) -> Iterator[None]:
+        """Show `Client.close` that the member is waiting for its caller."""
         token = current_job.set(self)
         self.is_handling = True
         try:
             yield
+        finally:
+            self.is_handling = False
+            current_job.reset(token)
+
+    @contextmanager
+    def _handling(self) -> Iterator[None]:
+        try:
+            with self.as_current():
+                yield
         except (Exception, asyncio.CancelledError) as error:
             self.failure = error
         except BaseException as error:
             # SystemExit and KeyboardInterrupt are meant for the program, and say nothing about the record.
             self.failure = error
             self.member.stop(error)
-        finally:
-            self.is_handling = False
-            current_job.reset(token)
 
     def _refuse_coroutine(self, result: object, what: str) -> None:
         if inspect.iscoroutine(result):

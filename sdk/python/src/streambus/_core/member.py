@@ -17,6 +17,7 @@ from .connection import Connection
 from .convert import MAX_INT32
 from .job import Job
 from .lease import Lease, Turn
+from .reason import reason_of
 
 type Work = Callable[[Turn], Awaitable[None]]
 type RunHook = Callable[[HookCall], Awaitable[None]]
@@ -207,7 +208,7 @@ class Member:
             log.warning("The handler of %s failed at topic %s, partition %d, offset %d", *place, exc_info=failure)
             # The stop may have caused the failure, as when Ctrl-C also ends a child process.
             if is_permanent or turn.has_caused_stop or not self.is_stopping:
-                reason = _reason(failure)
+                reason = reason_of(failure)
                 nack = pb.ConsumeRequest.Nack(
                     lease=lease.grant.id, offset=offset, reason=reason, permanent=is_permanent
                 )
@@ -306,9 +307,3 @@ class Member:
             busy_ms = min(int((time.monotonic() - oldest) * 1000), MAX_INT32)
             call.send(pb.ConsumeRequest(heartbeat=pb.ConsumeRequest.Heartbeat(busy_ms=busy_ms)))
             await asyncio.sleep(interval_seconds)
-
-
-def _reason(failure: BaseException) -> str:
-    """Return at most 1,000 characters as the broker counts them, in UTF-16."""
-    text = f"{type(failure).__name__}: {failure}".removesuffix(": ")
-    return text.encode("utf-16-le", "replace")[:2000].decode("utf-16-le", "ignore")

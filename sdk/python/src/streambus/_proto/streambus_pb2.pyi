@@ -875,6 +875,28 @@ class ListQueuesResponse(_message.Message):
     next: str
     def __init__(self, queues: _Optional[_Iterable[_Union[QueueSummary, _Mapping]]] = ..., next: _Optional[str] = ...) -> None: ...
 
+class RedriveQueueRequest(_message.Message):
+    __slots__ = ("queue", "filter", "to_topic", "after")
+    QUEUE_FIELD_NUMBER: _ClassVar[int]
+    FILTER_FIELD_NUMBER: _ClassVar[int]
+    TO_TOPIC_FIELD_NUMBER: _ClassVar[int]
+    AFTER_FIELD_NUMBER: _ClassVar[int]
+    queue: str
+    filter: str
+    to_topic: bool
+    after: str
+    def __init__(self, queue: _Optional[str] = ..., filter: _Optional[str] = ..., to_topic: _Optional[bool] = ..., after: _Optional[str] = ...) -> None: ...
+
+class RedriveQueueResponse(_message.Message):
+    __slots__ = ("sent", "missing", "next")
+    SENT_FIELD_NUMBER: _ClassVar[int]
+    MISSING_FIELD_NUMBER: _ClassVar[int]
+    NEXT_FIELD_NUMBER: _ClassVar[int]
+    sent: int
+    missing: int
+    next: str
+    def __init__(self, sent: _Optional[int] = ..., missing: _Optional[int] = ..., next: _Optional[str] = ...) -> None: ...
+
 class CreateTopicRequest(_message.Message):
     __slots__ = ("name", "partitions", "replication_factor", "configs", "if_not_exists")
     class ConfigsEntry(_message.Message):

@@ -2,13 +2,14 @@
 
 import asyncio
 from collections.abc import Callable, Generator, Iterable
+from contextlib import suppress
 from datetime import datetime, timedelta
 from typing import Any, Literal, Self
 from weakref import WeakSet
 
 from .._core.assignment import Hook, Hooks
 from .._core.connection import Connection
-from .._core.convert import milliseconds, set_from, to_start, whole
+from .._core.convert import duration, milliseconds, set_from, to_start, whole
 from .._core.credentials import TokenSource
 from .._core.job import current_job
 from .._core.member import Member
@@ -17,14 +18,14 @@ from .._core.producer import Producer
 from .._core.subscription import deliveries
 from .._core.transactor import Transactor
 from .._core.worker import Worker, current_worker
-from .._errors import closed, usage
+from .._errors import StreamBusError, closed, usage
 from .._proto import streambus_pb2 as pb
 from .._types import TLS, Record, Retry, Start
 from ._admin import Admin
 from ._consumer import Consumer
 from ._iteration import Iteration
 from ._keys import Keys
-from ._queue import Queue
+from ._queue import Queue, Queues
 from ._reader import Reader
 from ._sender import Sender
 from ._stream import Stream
@@ -43,7 +44,8 @@ class Client(Sender):
         self.admin = Admin(connection)
         self._connection = connection
         self._members: WeakSet[Member] = WeakSet()
-        self._workers: WeakSet[Worker] = WeakSet()
+        self._queues = Queues()
+        self._closing: asyncio.Task[None] | None = None
 
     def subscribe(
         self,
@@ -145,7 +147,7 @@ class Client(Sender):
             partitions: How many the topic gets if it has to be created.
         """
         opening = pb.OpenQueueRequest(queue=name, topic=topic or name, partitions=whole("partitions", partitions, 1))
-        return Queue(self._connection, self, opening, self._workers)
+        return Queue(self._connection, self, opening, self._queues)
 
     async def transactional_producer(self, transactional_id: str, *, timeout: float = 30) -> TransactionalProducer:
         """Take over a transactional id, which fences older producers and aborts what they have left open.
@@ -164,32 +166,61 @@ class Client(Sender):
         """Return a handle for a stream, which need not exist yet."""
         return Stream(self._connection, topic, path)
 
-    async def close(self) -> None:
-        """Stop consumers and workers, flush, and disconnect. It raises what `flush` raises."""
-        members = await self._stop_members()
+    async def close(self, timeout: float | None = None) -> None:
+        """Stop consumers and workers, wait for their handlers, flush, and disconnect. It raises what `flush` raises.
+
+        The handlers can use the client until they end. If one of them calls this, it only flushes, and the rest follows
+        in the background.
+
+        Args:
+            timeout: After this many seconds, the handlers are cancelled, and their jobs and records go back without
+                losing an attempt. Cancelling this call does that too.
+        """
+        await self._stop_members(timeout)
+        if not await self._is_in_handler():
+            return await self._close(timeout)
+
+        async def close_later() -> None:
+            # The producer has logged each failure.
+            with suppress(StreamBusError):
+                await self._close(timeout)
+
+        if self._closing is None:
+            self._closing = asyncio.create_task(close_later())
+        return await self.flush()
+
+    async def _close(self, timeout: float | None) -> None:
         try:
-            for member in members:
+            for member in list(self._members):
                 if isinstance(member.iteration, Iteration):
                     member.iteration.end_if_unattended()
-            running = [member.task for member in members] + [worker.task for worker in self._workers]
-            if tasks := [task for task in running if task]:
-                await asyncio.wait(tasks)
+            try:
+                await self._wait_for_runners(timeout)
+            finally:
+                for runner in self._runners():
+                    runner.abandon()
+                await self._wait_for_runners(None)
             await self._producer.close()
         finally:
             self._producer.abandon(closed())
             await self._connection.close()
 
-    async def _stop_members(self) -> list[Member]:
-        job = current_job.get()
-        if job and job.is_handling and job.member in self._members:
-            error = usage("a handler can't close its client, which waits for it", "Call consumer.stop() instead.")
-            job.member.stop(error)
-            raise error
-        if (own := current_worker.get()) and own in self._workers:
-            error = usage("a handler can't close its client, which waits for it", "Call queue.stop() instead.")
-            own.stop(error)
-            raise error
-        for worker in self._workers:
+    def _runners(self) -> list[Member | Worker]:
+        runners: list[Member | Worker] = [*self._members, *self._queues.workers]
+        return [runner for runner in runners if runner.task and not runner.task.done()]
+
+    async def _wait_for_runners(self, timeout: float | None) -> None:
+        if tasks := [runner.task for runner in self._runners() if runner.task]:
+            await asyncio.wait(tasks, timeout=timeout)
+
+    async def _is_in_handler(self) -> bool:
+        job, runners = current_job.get(), self._runners()
+        return current_worker.get() in runners or bool(job and job.is_handling and job.member in runners)
+
+    async def _stop_members(self, timeout: float | None) -> list[Member]:
+        if timeout is not None and timeout != 0:
+            duration("timeout", timeout)
+        for worker in self._queues.workers:
             worker.stop()
         for member in self._members:
             member.stop()
