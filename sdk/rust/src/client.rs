@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use crate::connection::Connection;
 use crate::producer::Producer;
+use crate::queue::OpenQueues;
 use crate::{
     Admin, ClientBuilder, Consumer, DurableStream, Keys, Place, Queue, Receipt, Record, Result, Subscription,
     TransactionalProducer,
@@ -20,6 +21,7 @@ pub async fn connect(servers: impl Into<String>) -> Result<Client> {
 pub struct Client {
     connection: Arc<Connection>,
     producer: Arc<Producer>,
+    pub(crate) queues: Arc<OpenQueues>,
 }
 
 impl Client {
@@ -31,7 +33,7 @@ impl Client {
     }
 
     pub(crate) fn new(connection: Arc<Connection>) -> Self {
-        Self { producer: Arc::new(Producer::new(connection.clone(), None)), connection }
+        Self { producer: Arc::new(Producer::new(connection.clone(), None)), connection, queues: Arc::default() }
     }
 
     /// Stores a record once, and returns its place. Concurrent calls share requests.
@@ -66,8 +68,34 @@ impl Client {
         self.producer.flush().await
     }
 
-    /// Flushes, and closes this client and its clones. Consumers and workers begin a clean stop; other readers fail.
+    /// Stops consumers and workers, waits for their handlers, flushes, and closes this client and its clones.
+    ///
+    /// The handlers can use the client until they end. Other readers then fail.
+    ///
+    /// In the task that runs a consumer or worker, as in its handler, this only flushes. The rest follows in the
+    /// background, so await their `run` too. Don't wait in a handler for another task that calls this.
     pub async fn close(self) -> Result<()> {
+        self.stop(None).await
+    }
+
+    /// Like [`close`](Self::close), but drops the handlers that still run after `timeout`.
+    ///
+    /// Their jobs and records go back without losing an attempt.
+    pub async fn close_with_timeout(self, timeout: Duration) -> Result<()> {
+        self.stop(Some(timeout)).await
+    }
+
+    async fn stop(self, timeout: Option<Duration>) -> Result<()> {
+        self.connection.runners.stopping.cancel();
+        if self.connection.runners.need_caller() {
+            tokio::spawn(self.clone().disconnect(timeout));
+            return self.flush().await;
+        }
+        self.disconnect(timeout).await
+    }
+
+    async fn disconnect(self, timeout: Option<Duration>) -> Result<()> {
+        self.connection.runners.wait(timeout).await;
         self.connection.closing.cancel();
         let flushed = self.producer.close().await;
         self.connection.close();

@@ -1,7 +1,6 @@
 //! The connection to one broker at a time: which one it is, and when the client moves to another.
 
 use std::fmt;
-use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -16,6 +15,7 @@ use crate::brokers::{self, Brokers};
 use crate::call::{Body, Responses};
 use crate::proto::{self, Method};
 use crate::retry::Retry;
+use crate::runners::Runners;
 use crate::token::Token;
 use crate::trace::Tracer;
 use crate::{Code, Compression, Error, ErrorKind, Result, health, lock, silence};
@@ -46,21 +46,10 @@ pub struct Connection {
     /// The latest error that was retried, until any call succeeds.
     outage: Mutex<Option<Error>>,
     pub heard_at: Mutex<Instant>,
-    /// The client has one hold until it is closed, and each worker of a queue has one.
-    holds: AtomicUsize,
-    is_closed: AtomicBool,
+    pub runners: Runners,
     /// Stops the readers, while the producer still waits for its answers.
     pub closing: CancellationToken,
     pub tracer: Tracer,
-}
-
-/// Keeps a closed client's connection open, so that a worker can report its last jobs.
-pub struct Hold(Arc<Connection>);
-
-impl Drop for Hold {
-    fn drop(&mut self) {
-        self.0.release();
-    }
 }
 
 #[derive(Clone)]
@@ -97,8 +86,7 @@ impl Connection {
             route: Mutex::new(Some(Route { channel, abandoned: CancellationToken::new(), terms })),
             outage: Mutex::default(),
             heard_at: Mutex::new(Instant::now()),
-            holds: AtomicUsize::new(1),
-            is_closed: AtomicBool::new(false),
+            runners: Runners::default(),
             closing: CancellationToken::new(),
             tracer: Tracer::global(),
         });
@@ -111,20 +99,7 @@ impl Connection {
     }
 
     pub fn close(&self) {
-        if !self.is_closed.swap(true, Ordering::SeqCst) {
-            self.release();
-        }
-    }
-
-    pub fn hold(self: &Arc<Self>) -> Hold {
-        self.holds.fetch_add(1, Ordering::SeqCst);
-        Hold(self.clone())
-    }
-
-    fn release(&self) {
-        if self.holds.fetch_sub(1, Ordering::SeqCst) == 1 {
-            *lock(&self.route) = None;
-        }
+        *lock(&self.route) = None;
     }
 
     pub fn retry(self: &Arc<Self>) -> Retry {

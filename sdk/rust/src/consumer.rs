@@ -17,7 +17,7 @@ use futures_util::future::{self, BoxFuture, FutureExt};
 use tokio::sync::Notify;
 
 pub use self::handler::HandlerError;
-pub(crate) use self::handler::traced;
+pub(crate) use self::handler::{catch, traced};
 use self::member::{Job, Member, Outcome};
 pub use self::rebalance::{Rebalance, TopicPartition};
 pub use self::records::Records;
@@ -223,7 +223,7 @@ impl Consumer {
     }
 
     fn share(&self) -> Result<Arc<Shared>> {
-        if self.connection.closing.is_cancelled() {
+        if self.connection.runners.stopping.is_cancelled() {
             return Err(Error::closed());
         }
         let counts = [

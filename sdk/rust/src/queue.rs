@@ -1,6 +1,8 @@
 //! A work queue: adds jobs, and asks about them.
 
 mod session;
+mod stand_in;
+mod stopwatch;
 mod worker;
 
 use std::collections::BTreeMap;
@@ -9,16 +11,49 @@ use std::time::{Duration, SystemTime};
 
 pub use self::worker::{Job, Worker};
 use crate::connection::Connection;
-use crate::{Client, Code, Error, HandlerError, Place, Record, Result, lock, proto};
+use crate::{Client, Code, Error, ErrorKind, HandlerError, Place, Record, Result, lock, proto};
 
-/// A queue of jobs; see [`Client::queue`]. Keep it or a clone, because its first job makes one more call.
+const MAX_OPEN_QUEUES: usize = 1000;
+const REDRIVE_TIMEOUT: Duration = Duration::from_secs(60);
+
+/// The longest delay of each queue that a client has opened, by name and topic.
+pub(crate) type OpenQueues = Mutex<BTreeMap<(String, String), Duration>>;
+
+/// A queue of jobs; see [`Client::queue`]. Handles are cheap, and need no closing.
 #[derive(Clone, Debug)]
 pub struct Queue {
     client: Client,
     connection: Arc<Connection>,
     opening: proto::OpenQueueRequest,
-    /// `None` until the queue is open.
-    max_delay: Arc<Mutex<Option<Duration>>>,
+}
+
+/// Chooses the letters of [`Queue::redrive`]. The default is all.
+#[derive(Clone, Debug, Default)]
+#[must_use]
+pub struct Redrive(proto::RedriveQueueRequest);
+
+impl Redrive {
+    /// Only the letters that match; see `docs/using/filters.md`.
+    pub fn filter(mut self, filter: impl Into<String>) -> Self {
+        self.0.filter = filter.into();
+        self
+    }
+
+    /// If the topic has deleted a letter's job, adds the letter's copy as a new job.
+    pub fn or_to_topic(mut self) -> Self {
+        self.0.to_topic = true;
+        self
+    }
+}
+
+/// The counts of [`Queue::redrive`].
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Redriven {
+    /// The letters that this call sent back.
+    pub sent: u64,
+    /// The letters that stay, because the topic has deleted their jobs.
+    pub missing: u64,
 }
 
 /// Why a job is where it is.
@@ -78,13 +113,13 @@ pub struct QueueInfo {
 impl Queue {
     pub(crate) fn new(client: Client, connection: Arc<Connection>, queue: String) -> Self {
         let opening = proto::OpenQueueRequest { topic: queue.clone(), queue, ..Default::default() };
-        Self { client, connection, opening, max_delay: Arc::default() }
+        Self { client, connection, opening }
     }
 
     /// The topic that has the jobs. The default is the queue's name.
     #[must_use]
     pub fn topic(mut self, topic: impl Into<String>) -> Self {
-        (self.opening.topic, self.max_delay) = (topic.into(), Arc::default());
+        self.opening.topic = topic.into();
         self
     }
 
@@ -113,15 +148,10 @@ impl Queue {
 
     async fn add_from(&self, mut job: Record, now: SystemTime, delay: Duration) -> Result<String> {
         let topic = &self.opening.topic;
-        // The topic may have been given a longer limit since.
-        if lock(&self.max_delay).is_none_or(|limit| delay > limit) {
-            let limit = proto::duration(self.connection.call(self.opening.clone()).await?.max_delay_ms);
-            *lock(&self.max_delay) = Some(limit);
-            if delay > limit {
-                let reason = format!("the job's delay is {delay:?}, but topic {topic} allows {limit:?}");
-                let remedy = "Set the topic's delay.max.ms, up to 366d.";
-                return Err(Error::new(Code::InvalidArgument, "INVALID_TIMESTAMP", reason, remedy));
-            }
+        let name = (self.opening.queue.clone(), topic.clone());
+        // The topic may have been given a longer limit since. The broker enforces a shorter one.
+        if lock(&self.client.queues).get(&name).is_none_or(|limit| delay > *limit) {
+            self.open(delay).await?;
         }
         if !delay.is_zero() {
             if job.timestamp.is_some() {
@@ -129,8 +159,29 @@ impl Queue {
             }
             job = job.timestamp(now + delay).header("streambus-delay", "");
         }
-        let Place { partition, offset } = self.client.send(topic, job).await?;
+        let Place { partition, offset } = match self.client.send(topic, job.clone()).await {
+            Err(error) if is_missing(&error) => {
+                self.open(delay).await?;
+                self.client.send(topic, job).await?
+            }
+            sent => sent?,
+        };
         Ok(format!("{partition}:{offset}"))
+    }
+
+    async fn open(&self, delay: Duration) -> Result<()> {
+        let limit = proto::duration(self.connection.call(self.opening.clone()).await?.max_delay_ms);
+        let (topic, mut queues) = (&self.opening.topic, lock(&self.client.queues));
+        if queues.len() >= MAX_OPEN_QUEUES {
+            queues.clear();
+        }
+        queues.insert((self.opening.queue.clone(), topic.clone()), limit);
+        if delay > limit {
+            let reason = format!("the job's delay is {delay:?}, but topic {topic} allows {limit:?}");
+            let remedy = "Set the topic's delay.max.ms, up to 366d.";
+            return Err(Error::new(Code::InvalidArgument, "INVALID_TIMESTAMP", reason, remedy));
+        }
+        Ok(())
     }
 
     /// Prepares a worker.
@@ -152,6 +203,21 @@ impl Queue {
         let proto::ExplainJobResponse { reason, text, attempts, at_ms, error, .. } =
             self.connection.call(proto::ExplainJobRequest { queue, topic, id: id.into() }).await?;
         Ok(Explanation { reason, text, attempts, time: at_ms.map(proto::time), last_error: proto::non_empty(error) })
+    }
+
+    /// Sends the queue's dead letters back. Each goes back once, whoever calls and however often.
+    pub async fn redrive(&self, letters: Redrive) -> Result<Redriven> {
+        let mut request = proto::RedriveQueueRequest { queue: self.opening.queue.clone(), ..letters.0 };
+        let mut total = Redriven::default();
+        loop {
+            let page = self.connection.retry().unary(request.clone(), REDRIVE_TIMEOUT, |_| true).await?;
+            total.sent += u64::from(page.sent);
+            total.missing += u64::from(page.missing);
+            request.after = page.next;
+            if request.after.is_empty() {
+                return Ok(total);
+            }
+        }
     }
 
     /// Returns the counts of the queue's jobs, and its settings.
@@ -178,4 +244,9 @@ impl Queue {
             warnings,
         })
     }
+}
+
+/// Whether a queue has lost its topic or its group.
+fn is_missing(error: &Error) -> bool {
+    matches!(error.kind(), ErrorKind::UnknownTopicOrPartition | ErrorKind::GroupNotFound)
 }

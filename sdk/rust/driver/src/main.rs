@@ -5,16 +5,22 @@ mod telemetry;
 
 use std::process::ExitCode;
 use std::time::{Duration, Instant, UNIX_EPOCH};
-use std::{env, fs, future, io, thread};
+use std::{env, fmt, fs, future, io, thread};
 
 use futures_util::{StreamExt, TryStreamExt};
 use streambus::{
     Bytes, Client, Compression, Consumer, HandlerError, Rebalance, Receipt, Received, Record, Result, Start,
 };
+use tokio::runtime::Builder;
 use tokio::sync::mpsc;
 
-#[tokio::main]
-async fn main() -> ExitCode {
+fn main() -> ExitCode {
+    let is_single = is_set("DRIVER_ONE_THREAD", "on");
+    let mut runtime = if is_single { Builder::new_current_thread() } else { Builder::new_multi_thread() };
+    runtime.enable_all().build().expect("a runtime starts").block_on(report())
+}
+
+async fn report() -> ExitCode {
     let provider = telemetry::install();
     let arguments: Vec<_> = env::args().skip(1).collect();
     let result = run(&arguments.iter().map(String::as_str).collect::<Vec<_>>()).await;
@@ -34,14 +40,15 @@ async fn run(arguments: &[&str]) -> Result<()> {
         ("produce", [topic]) => produce(client, topic).await,
         ("subscribe", [topic]) => subscribe(client, topic).await,
         ("consume", [group, topic, dead, work_ms]) => {
-            consume(consumer(client, group, topic, dead), number(work_ms)).await
+            consume(client, consumer(client, group, topic, dead), number(work_ms)).await
         }
         ("consume-batches", [group, topic, dead, max]) => {
             consume_batches(consumer(client, group, topic, dead).max_batch_records(number(max))).await
         }
-        ("add", [queue]) => queues::add(client.queue(*queue)).await,
+        ("add", [queue]) => queues::add(client, queue).await,
+        ("redrive", [queue, filter]) => queues::redrive(client.queue(*queue), filter).await,
         ("work", [queue, concurrency, timeout_ms]) => {
-            queues::work(client.queue(*queue), number(concurrency), number(timeout_ms)).await
+            queues::work(client, queue, number(concurrency), number(timeout_ms)).await
         }
         ("iterate", [group, topic]) => iterate(consumer(client, group, topic, "")).await,
         ("transform", [group, topic, dead, to, id]) => {
@@ -104,6 +111,46 @@ async fn end_of_input() {
     while lines.recv().await.is_some() {}
 }
 
+/// With `DRIVER_CLOSE_MS`, it closes the client instead, and never completes.
+async fn stop_at_end_of_input(client: Client) {
+    end_of_input().await;
+    if let Some(limit) = duration("DRIVER_CLOSE_MS") {
+        tokio::spawn(client.close_with_timeout(limit));
+        future::pending().await
+    }
+}
+
+async fn obey(client: &Client, value: &str) -> Result<(), HandlerError> {
+    if value == "close" {
+        client.clone().close().await?;
+    }
+    match value {
+        "close" | "forward" => {
+            tokio::time::sleep(Duration::from_millis(300)).await;
+            client.send("results", Record::new(value.to_owned())).await?;
+        }
+        "hang" => future::pending().await,
+        "wrapped" => return Err(Silent(io::Error::other("the disk is full")).into()),
+        _ => {}
+    }
+    Ok(())
+}
+
+#[derive(Debug)]
+struct Silent(io::Error);
+
+impl fmt::Display for Silent {
+    fn fmt(&self, _: &mut fmt::Formatter<'_>) -> fmt::Result {
+        Ok(())
+    }
+}
+
+impl std::error::Error for Silent {
+    fn source(&self) -> Option<&(dyn std::error::Error + 'static)> {
+        Some(&self.0)
+    }
+}
+
 async fn produce(client: &Client, topic: &str) -> Result<()> {
     let (sender, mut receipts) = mpsc::unbounded_channel::<Result<Receipt>>();
     let send = async move {
@@ -146,7 +193,7 @@ fn consumer(client: &Client, group: &str, topic: &str, dead: &str) -> Consumer {
         .attempts(3)
         .backoff(Duration::from_millis(10), Duration::from_millis(50))
         .dead_letters(dead)
-        .shutdown_on(end_of_input());
+        .shutdown_on(stop_at_end_of_input(client.clone()));
     if is_set("DRIVER_HOOKS", "on") { consumer.on_rebalance(print_rebalance) } else { consumer }
 }
 
@@ -169,7 +216,7 @@ fn refuse_poison(record: &Received) -> Result<(), HandlerError> {
     if record.text()? == "poison" { Err("poison".into()) } else { Ok(()) }
 }
 
-async fn consume(consumer: Consumer, work_ms: u64) -> Result<()> {
+async fn consume(client: &Client, consumer: Consumer, work_ms: u64) -> Result<()> {
     let handler = async |record: Received| {
         let line = describe(&record);
         println!("begin {line}");
@@ -179,6 +226,7 @@ async fn consume(consumer: Consumer, work_ms: u64) -> Result<()> {
         if work_ms > 0 {
             tokio::time::sleep(Duration::from_millis(work_ms)).await;
         }
+        obey(client, record.text()?).await?;
         refuse_poison(&record)?;
         println!("end {line}");
         Ok(())

@@ -11,6 +11,7 @@ use tokio_util::sync::CancellationToken;
 use super::member::{Job, Outcome, Task};
 use super::rebalance::PartitionId;
 use super::{Consumer, Hook, Rebalance, Shared, handler, membership};
+use crate::runners::Running;
 use crate::{Code, Error, Result, lock};
 
 enum Done {
@@ -18,19 +19,34 @@ enum Done {
     Hook(PartitionId, Result<()>),
 }
 
+/// Closing the client waits for the member, and for its farewell if this future is dropped.
 pub(super) async fn run<F>(consumer: Consumer, shared: &Arc<Shared>, work: impl Fn(Job) -> F) -> Result<()>
+where
+    F: Future<Output = Result<Outcome>>,
+{
+    let runners = &shared.connection.runners;
+    let _running = runners.enter();
+    serve(consumer, shared, Some(runners.enter_background()), work).await
+}
+
+pub(super) async fn serve<F>(
+    consumer: Consumer,
+    shared: &Arc<Shared>,
+    until_left: Option<Running>,
+    work: impl Fn(Job) -> F,
+) -> Result<()>
 where
     F: Future<Output = Result<Outcome>>,
 {
     let Consumer { shutdown, concurrency, hook, .. } = consumer;
     let leave = CancellationToken::new();
-    let membership = tokio::spawn(membership::run(shared.clone(), leave.clone()));
+    let membership = tokio::spawn(membership::run(shared.clone(), leave.clone()).inspect(|_| drop(until_left)));
     let leave_on_drop = leave.clone().drop_guard();
     let mut stop = pin!(
         async {
             tokio::select! {
                 () = shutdown => {}
-                () = shared.connection.closing.cancelled() => {}
+                () = shared.connection.runners.stopping.cancelled() => {}
                 () = leave.cancelled() => lock(&shared.member).lose_all(),
             }
             lock(&shared.member).stop();
@@ -62,9 +78,11 @@ where
                 }
                 result = result.and(finish(shared, done));
             }
+            () = shared.connection.runners.overdue.cancelled() => break,
             () = shared.changed.notified() => {}
         }
     }
+    drop(running);
     drop(leave_on_drop);
     result.and(membership.await.unwrap_or_else(|_| Err(Error::closed())))
 }
@@ -91,7 +109,7 @@ fn finish(shared: &Shared, done: Done) -> Result<()> {
 async fn call(hook: &Option<Hook>, rebalance: Rebalance) -> Result<()> {
     let Some(hook) = hook else { return Ok(()) };
     handler::catch(async { hook(rebalance.clone()).await }).await.map_err(|error| {
-        let reason = format!("the hook failed for {rebalance:?}: {error}");
+        let reason = format!("the hook failed for {rebalance:?}: {}", error.reason());
         Error::new(Code::Aborted, "PROCESSING_FAILED", reason, "Fix the cause, and start the consumer again.")
     })
 }

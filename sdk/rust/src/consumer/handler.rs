@@ -1,15 +1,19 @@
 //! Calls the program's handler, and describes its failures.
 
-use std::fmt;
-use std::panic::AssertUnwindSafe;
+use std::any::Any;
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::time::Duration;
+use std::{fmt, io};
 
 use futures_util::FutureExt;
 
 use super::Shared;
 use crate::error::chain;
 use crate::trace::Span;
-use crate::{BoxError, Received};
+use crate::{BoxError, Error, Received};
+
+const MAX_REASON_CHARS: usize = 1000;
+const MAX_CAUSES: usize = 20;
 
 /// The failure of a handler. `?` turns any error into one that is worth another attempt.
 ///
@@ -49,6 +53,13 @@ impl HandlerError {
     pub fn is_permanent(&self) -> bool {
         self.permanent
     }
+
+    /// The text for the broker. The error's own `Display` may panic.
+    pub(crate) fn reason(&self) -> String {
+        let text = catch_unwind(AssertUnwindSafe(|| self.to_string()))
+            .unwrap_or_else(|panic| format!("the error's Display panicked: {}", text_of(&*panic)));
+        text.chars().take(MAX_REASON_CHARS).collect()
+    }
 }
 
 impl<E: Into<BoxError>> From<E> for HandlerError {
@@ -59,8 +70,11 @@ impl<E: Into<BoxError>> From<E> for HandlerError {
 
 impl fmt::Display for HandlerError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}", self.cause)?;
-        chain(&*self.cause).skip(1).try_for_each(|cause| write!(f, ": {cause}"))
+        chain(&*self.cause).take(MAX_CAUSES).enumerate().try_for_each(|(index, cause)| {
+            f.write_str(if index == 0 { "" } else { ": " })?;
+            let text = cause.to_string();
+            if text.trim().is_empty() { write!(f, "{cause:?}") } else { f.write_str(&text) }
+        })
     }
 }
 
@@ -92,9 +106,38 @@ pub(crate) async fn traced(
 }
 
 /// Turns a panic into a failure.
-pub(super) async fn catch(work: impl Future<Output = Result<(), HandlerError>>) -> Result<(), HandlerError> {
-    AssertUnwindSafe(work).catch_unwind().await.unwrap_or_else(|panic| {
-        let message = panic.downcast_ref::<String>().map(String::as_str).or(panic.downcast_ref::<&str>().copied());
-        Err(format!("the handler panicked: {}", message.unwrap_or("no message")).into())
-    })
+pub(crate) async fn catch(work: impl Future<Output = Result<(), HandlerError>>) -> Result<(), HandlerError> {
+    let result = AssertUnwindSafe(work).catch_unwind().await;
+    result.unwrap_or_else(|panic| Err(format!("the handler panicked: {}", text_of(&*panic)).into()))
+}
+
+/// Knows the payloads of `panic!`, and the errors that a handler is likely to pass to `panic_any`.
+fn text_of(panic: &(dyn Any + Send)) -> String {
+    fn shown<T: ToString + 'static>(panic: &dyn Any) -> Option<String> {
+        panic.downcast_ref().map(T::to_string).filter(|text| !text.is_empty())
+    }
+    let kinds =
+        [shown::<String>, shown::<&str>, shown::<BoxError>, shown::<HandlerError>, shown::<Error>, shown::<io::Error>];
+    kinds.iter().find_map(|shown| shown(panic)).unwrap_or_else(|| "no message".into())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[derive(Debug)]
+    struct Broken;
+
+    impl fmt::Display for Broken {
+        fn fmt(&self, _: &mut fmt::Formatter<'_>) -> fmt::Result {
+            std::panic::panic_any(io::Error::other("no words"))
+        }
+    }
+
+    impl std::error::Error for Broken {}
+
+    #[test]
+    fn a_reason_survives_an_error_that_panics() {
+        assert_eq!(HandlerError::from(Broken).reason(), "the error's Display panicked: no words");
+    }
 }

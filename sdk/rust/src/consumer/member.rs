@@ -16,7 +16,6 @@ use crate::proto::{ConsumeRequest, Problem, consume_response};
 use crate::{Error, HandlerError, Received};
 
 const ACK_INTERVAL: Duration = Duration::from_millis(100);
-const MAX_REASON_CHARS: usize = 1000;
 
 /// A partition has one task at a time.
 pub enum Task {
@@ -340,7 +339,7 @@ impl Member {
     fn nack(&mut self, id: u64, error: &HandlerError) {
         let Some(lease) = self.call.leases.remove(&id) else { return };
         let offset = lease.deliveries[0].records[lease.index].offset;
-        let reason: String = error.to_string().chars().take(MAX_REASON_CHARS).collect();
+        let reason = error.reason();
         tracing::warn!(topic = &*lease.topic, partition = lease.partition.index, offset, "a record failed: {reason}");
         send(&self.call.requests, Kind::Nack(Nack { lease: id, offset, reason, permanent: error.is_permanent() }));
     }

@@ -50,7 +50,8 @@ impl Records {
                     let _ = held.await;
                     Ok(Outcome::Reported)
                 };
-                dispatch::run(consumer.concurrency(1), &shared, work).await
+                // Closing the client can't wait for a stream that the program may never poll again.
+                dispatch::serve(consumer.concurrency(1), &shared, None, work).await
             }
         };
         Self { shared, member: Some(member.boxed()), handed, current: None }

@@ -864,6 +864,26 @@ pub struct ListQueuesResponse {
     #[prost(string, tag = "2")]
     pub next: ::prost::alloc::string::String,
 }
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct RedriveQueueRequest {
+    #[prost(string, tag = "1")]
+    pub queue: ::prost::alloc::string::String,
+    #[prost(string, tag = "2")]
+    pub filter: ::prost::alloc::string::String,
+    #[prost(bool, tag = "3")]
+    pub to_topic: bool,
+    #[prost(string, tag = "4")]
+    pub after: ::prost::alloc::string::String,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct RedriveQueueResponse {
+    #[prost(uint32, tag = "1")]
+    pub sent: u32,
+    #[prost(uint32, tag = "2")]
+    pub missing: u32,
+    #[prost(string, tag = "3")]
+    pub next: ::prost::alloc::string::String,
+}
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct CreateTopicRequest {
     #[prost(string, tag = "1")]
@@ -1124,6 +1144,10 @@ impl Method for DescribeQueueRequest {
 impl Method for ListQueuesRequest {
     type Response = ListQueuesResponse;
     const PATH: &str = "/streambus.v1.QueueService/ListQueues";
+}
+impl Method for RedriveQueueRequest {
+    type Response = RedriveQueueResponse;
+    const PATH: &str = "/streambus.v1.QueueService/RedriveQueue";
 }
 impl Method for CreateTopicRequest {
     type Response = CreateTopicResponse;

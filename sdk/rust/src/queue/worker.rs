@@ -6,14 +6,15 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures_util::future::{self, BoxFuture, FutureExt};
+use futures_util::future::{self, BoxFuture, FusedFuture, FutureExt};
 use futures_util::stream::{FuturesUnordered, StreamExt};
-use tokio::sync::mpsc;
-use tokio_util::sync::CancellationToken;
+use tokio::task::coop::unconstrained;
+use tokio::task::yield_now;
 
 use super::session::Session;
+use super::stand_in;
 use crate::connection::Connection;
-use crate::consumer::traced;
+use crate::consumer::{catch, traced};
 use crate::proto::settlement::Outcome;
 use crate::{Error, HandlerError, Received, Result, proto};
 
@@ -97,7 +98,8 @@ impl Worker {
     /// Calls `handler` at least once for each job, until the shutdown signal or until the client is closed.
     ///
     /// An error or a panic counts as a failed attempt. Handlers run inside this future, so they can borrow.
-    /// Move blocking work to [`tokio::task::spawn_blocking`].
+    /// While one blocks the thread, another thread renews the locks, and the other jobs' time stands still.
+    /// Move blocking work to [`tokio::task::spawn_blocking`], so that the other jobs can go on.
     ///
     /// # Errors
     ///
@@ -111,77 +113,114 @@ impl Worker {
         F: Future<Output = Result<(), HandlerError>>,
     {
         let Self { connection, opening, concurrency, timeout, shutdown } = self;
-        let timeout_ms = proto::duration_ms("timeout", Some(timeout))?;
+        proto::duration_ms("timeout", Some(timeout))?;
         if !(1..=4000).contains(&concurrency) {
             return Err(Error::usage(format!("concurrency is {concurrency}"), "Use 1 to 4000."));
         }
-        if connection.closing.is_cancelled() {
+        if connection.runners.stopping.is_cancelled() {
             return Err(Error::closed());
         }
-        let topic: Arc<str> = opening.topic.as_str().into();
-        let mut stop = pin!(connection.closing.run_until_cancelled(shutdown));
-        let session = tokio::select! {
+        let runners = &connection.runners;
+        let _running = runners.enter();
+        let session = Arc::new(Session::new(connection.clone(), opening, timeout));
+        let mut stop = pin!(runners.stopping.run_until_cancelled(session.failed.run_until_cancelled(shutdown)).fuse());
+        tokio::select! {
             _ = &mut stop => return Ok(()),
-            session = Session::open(connection.clone(), opening) => Arc::new(session?),
-        };
-        let (finished, outcomes) = mpsc::unbounded_channel();
-        let drained = CancellationToken::new();
-        let serving = tokio::spawn(session.clone().serve(outcomes, drained.clone(), timeout_ms));
-        let drained = drained.drop_guard();
-        let mut running = FuturesUnordered::new();
-        let mut number = 0;
-        let result = 'takes: loop {
-            number = number % u32::MAX + 1;
-            let mut take = pin!(session.take(number, concurrency));
-            let taken = loop {
-                tokio::select! {
-                    biased;
-                    _ = &mut stop => break 'takes Ok(()),
-                    () = finished.closed() => break 'takes Ok(()),
-                    Some(settlement) = running.next() => drop(finished.send(settlement)),
-                    taken = &mut take => break taken,
-                }
-            };
-            let Ok(jobs) = taken else { break taken.map(drop) };
-            for job in jobs {
-                running.push(attempt(&session, &topic, job, timeout, &handler));
-            }
-        };
-        while let Some(settlement) = running.next().await {
-            let _ = finished.send(settlement);
+            opened = session.open() => opened?,
         }
-        drop((finished, drained));
-        result.and(serving.await.unwrap_or_else(|_| Err(Error::closed())))
+        let stand_in = stand_in::start(session.clone())
+            .map_err(|error| Error::usage(format!("no thread could start: {error}"), "Raise the limit of threads."))?;
+        let serving = tokio::spawn({
+            let (session, guards) = (session.clone(), (stand_in, runners.enter_background()));
+            async move {
+                let _guards = guards;
+                session.serve().await
+            }
+        });
+        let drained = session.drained.clone().drop_guard();
+        let result = runners.overdue.run_until_cancelled(work(&session, concurrency, stop, &handler)).await;
+        drop(drained);
+        if result.is_none() {
+            tracing::warn!("the time to close has run out, so the running jobs of {} go back", session.opening.queue);
+        }
+        result.unwrap_or(Ok(())).and(serving.await.unwrap_or_else(|_| Err(Error::closed())))
     }
 }
 
-async fn attempt<F>(
+/// Takes and runs jobs until the stop, and then finishes those that are running.
+async fn work<F>(
     session: &Session,
-    topic: &Arc<str>,
-    job: proto::Job,
-    timeout: Duration,
+    concurrency: usize,
+    mut stop: impl FusedFuture + Unpin,
     handler: &impl Fn(Job) -> F,
-) -> proto::Settlement
+) -> Result<()>
+where
+    F: Future<Output = Result<(), HandlerError>>,
+{
+    let topic: Arc<str> = session.opening.topic.as_str().into();
+    let mut running = FuturesUnordered::new();
+    let mut number = 0;
+    let result = 'takes: loop {
+        if stop.is_terminated() {
+            break Ok(());
+        }
+        number = number % u32::MAX + 1;
+        let mut take = pin!(session.take(number, concurrency));
+        let taken = loop {
+            tokio::select! {
+                biased;
+                _ = &mut stop => break 'takes Ok(()),
+                Some(()) = running.next() => {}
+                taken = &mut take => break taken,
+            }
+        };
+        let Ok(jobs) = taken else { break taken.map(drop) };
+        // Each job may block the thread, so the next needs its own look at the stop and the locks.
+        for job in jobs {
+            unconstrained(&mut stop).now_or_never();
+            if stop.is_terminated() || !session.has_fresh_locks() {
+                let outcome = Outcome::GiveBack.into();
+                session.finish(proto::Settlement { receipt: job.receipt, outcome, ..Default::default() });
+                continue;
+            }
+            let blocked = session.stopwatch.blocked();
+            let mut attempt = Box::pin(attempt(session, &topic, job, handler));
+            if future::poll_immediate(&mut attempt).await.is_none() {
+                running.push(attempt);
+            }
+            if session.stopwatch.blocked() > blocked {
+                yield_now().await;
+            }
+        }
+    };
+    while running.next().await.is_some() {}
+    result
+}
+
+async fn attempt<F>(session: &Session, topic: &Arc<str>, job: proto::Job, handler: &impl Fn(Job) -> F)
 where
     F: Future<Output = Result<(), HandlerError>>,
 {
     let proto::Job { id, partition, record, attempt, receipt } = job;
     let record = Received { attempt, ..Received::from_proto(topic, partition, record.unwrap_or_default()) };
-    let span = session.connection.tracer.process(&session.queue, &record);
+    let (queue, timeout) = (&session.opening.queue, session.timeout);
+    let span = session.connection.tracer.process(queue, &record);
     let work = async {
-        let result = tokio::time::timeout(timeout, handler(Job { id: id.clone(), record })).await;
-        result.unwrap_or_else(|_| Err(format!("the job took longer than its timeout of {timeout:?}").into()))
+        let handling = catch(async { handler(Job { id: id.clone(), record }).await });
+        let result = session.stopwatch.limit(timeout, handling).await;
+        result.unwrap_or_else(|| Err(format!("the job took longer than its timeout of {timeout:?}").into()))
     };
     let Err(error) = traced(span, work).await else {
-        return proto::Settlement { receipt, outcome: Outcome::Done.into(), ..Default::default() };
+        return session.finish(proto::Settlement { receipt, outcome: Outcome::Done.into(), ..Default::default() });
     };
-    tracing::warn!("attempt {attempt} of job {id} in {} failed: {error}", session.queue);
-    proto::Settlement {
+    let reason = error.reason();
+    tracing::warn!("attempt {attempt} of job {id} in {queue} failed: {reason}");
+    session.finish(proto::Settlement {
         receipt,
         outcome: if error.is_permanent() { Outcome::Reject } else { Outcome::Retry }.into(),
         delay_ms: error.delay().map(|delay| delay.as_millis().min(86_400_000) as u32),
-        reason: error.to_string().chars().take(1000).collect(),
-    }
+        reason,
+    });
 }
 
 impl fmt::Debug for Worker {

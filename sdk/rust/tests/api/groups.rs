@@ -35,8 +35,9 @@ async fn a_handler_that_fails_because_the_client_closes_leaves_its_record() -> R
     let handler = async |record: Received| {
         if record.offset == 1 {
             client.clone().close().await?;
+            return Err("the program is stopping".into());
         }
-        Ok(client.admin().describe_cluster().await.map(drop)?)
+        Ok(())
     };
     consumer(&client, &topic).attempts(1).dead_letters(&dead).run(handler).await?;
     assert_eq!(committed(&other, &topic).await?, Some(1));
