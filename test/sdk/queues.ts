@@ -10,16 +10,16 @@ import { until } from '../support/until.js'
 import type { Driver, Sdk } from './sdk.js'
 import { numbers, Stage } from './stage.js'
 
-const hourMs = 3_600_000
+export const hourMs = 3_600_000
 
 /** Each job is `KEY VALUE`. A number as the value says how long its first attempt takes. */
-function add(stage: Stage, jobs: readonly string[]): Promise<string[]> {
+export function add(stage: Stage, jobs: readonly string[]): Promise<string[]> {
   const queue = stage.client.queue('jobs', { value: string })
   const added = jobs.map((job) => job.split(' ')).map(([key, value]) => queue.add(value!, { key }))
   return Promise.all(added.map(async (job) => (await job).id))
 }
 
-const untilEnded = (worker: Driver, count: number): Promise<void> =>
+export const untilEnded = (worker: Driver, count: number): Promise<void> =>
   worker.until(`${count} jobs have ended`, () => new Set(worker.lines('end').map(([id]) => id)).size >= count)
 
 export async function delayedJobs(sdk: Sdk): Promise<void> {
@@ -27,7 +27,7 @@ export async function delayedJobs(sdk: Sdk): Promise<void> {
   const dueMs = Date.now() + hourMs
   const adder = sdk.drive(`add ${stage.grpc} jobs`)
   const refused = sdk.drive(`add ${stage.grpc} tasks`)
-  adder.child.stdin.write(`a hour ${hourMs}\nb dated @${dueMs}\nc past @1700000000000\nd soon 500\ne now 0\n`)
+  adder.child.stdin.write(`a hour ${hourMs}\nb dated @${dueMs}\nc past @1700000000000\nd soon 500\ne now -5\n`)
   refused.child.stdin.end('a never 1000\n')
   await adder.finish()
   expect(adder.stdout).to.match(/^added 0:0 delayed\nadded 0:1 delayed\n(added .*\n){3}unfinished 5\n$/)
@@ -110,6 +110,85 @@ export async function refusedOrder(sdk: Sdk): Promise<void> {
   const worker = sdk.drive(`work ${stage.grpc} jobs 1 60000`, { STREAMBUS_TOKEN: team.token })
   expect([await worker.ended, worker.stdout]).to.deep.equal([1, 'error GROUP_AUTHORIZATION_FAILED\n'])
   expect(worker.stderr).to.contain('queue.order=none')
+}
+
+export async function redrivenJobs(sdk: Sdk): Promise<void> {
+  const stage = await Stage.broker(1)
+  const queue = stage.client.queue('jobs')
+  await add(stage, ['a wrapped', 'b reject'])
+  const worker = sdk.drive(`work ${stage.grpc} jobs 2 60000`)
+  await worker.until('both letters are stored', async () => (await queue.describe()).dead === 2)
+  const letter = (await stage.read('dead')).find(({ key }) => key === 'a')!
+  expect(letter.header('dead-letter-reason'), 'a reason names the cause').to.contain('the disk is full')
+  await worker.finish()
+  for (const sent of [1, 0]) {
+    const redrive = sdk.drive(`redrive ${stage.grpc} jobs key=="b"`)
+    await redrive.finish()
+    expect(redrive.stdout).to.equal(`redriven ${sent} 0\n`)
+  }
+  expect(await queue.describe()).to.include({ waiting: 1 })
+}
+
+export async function deletedTopic(sdk: Sdk): Promise<void> {
+  const stage = await Stage.broker(1)
+  const admin = stage.client.admin()
+  const adder = sdk.drive(`add ${stage.grpc} jobs`)
+  const addOne = (line: string): Promise<void> => {
+    const count = adder.lines('added').length
+    adder.child.stdin.write(`${line}\n`)
+    return adder.until(`${line} is added`, () => adder.lines('added').length > count)
+  }
+  await addOne('a first 0')
+  await admin.deleteTopic('jobs')
+  await addOne('a second 0')
+  const worker = sdk.drive(`work ${stage.grpc} jobs 1 60000`)
+  await worker.until('the job is done', async () => (await stage.client.queue('jobs').describe()).done === 1)
+  await admin.deleteTopic('jobs')
+  await worker.until('the worker creates the topic', () => admin.describeTopic('jobs').then(Boolean, () => false))
+  await addOne('a third 0')
+  await worker.untilValues('end', 2)
+  await worker.finish()
+  expect(worker.values('begin')).to.deep.equal(['second', 'third'])
+  await admin.deleteTopic('jobs')
+  await admin.createTopic({ name: 'jobs', partitions: 1 })
+  adder.child.stdin.end('a delayed 1800000\n')
+  expect([await adder.ended, adder.lines('error')]).to.deep.equal([1, [['INVALID_TIMESTAMP']]])
+  expect(await stage.read('jobs'), 'a delay is never ignored').to.deep.equal([])
+}
+
+/** It waits for a lock to run out. */
+export async function frozenWorker(sdk: Sdk): Promise<void> {
+  const stage = await Stage.broker(1)
+  const queue = stage.client.queue('jobs')
+  const frozen = sdk.drive(`work ${stage.grpc} jobs 1 60000`)
+  await frozen.until('it waits for a job', async () => (await queue.describe().catch(() => {}))?.workers === 1)
+  frozen.child.kill('SIGSTOP')
+  const [first] = await add(stage, ['a old', 'a new'])
+  await until('the frozen worker has the job', async () => (await queue.why(first!)).reason === 'running')
+  const heir = sdk.drive(`work ${stage.grpc} jobs 1 60000`)
+  await untilEnded(heir, 2)
+  await heir.finish()
+  await add(stage, ['a last'])
+  frozen.child.kill('SIGCONT')
+  await frozen.until('it does the last job', () => frozen.values('end').includes('last'))
+  await frozen.finish()
+  expect(frozen.values('begin'), 'a job starts only under its lock').to.deep.equal(['last'])
+}
+
+/** Together, the jobs block their thread for longer than a lock lasts. */
+export async function blockingJobs(sdk: Sdk): Promise<void> {
+  const stage = await Stage.broker(1)
+  const queue = stage.client.queue('jobs')
+  const env = { DRIVER_ONE_THREAD: 'on' }
+  const jobs = numbers(0, 13).map((key) => `${key} block-1000`)
+  const ids = await add(stage, jobs)
+  const worker = sdk.drive(`work ${stage.grpc} jobs ${ids.length} 5000`, env)
+  await worker.until('all jobs are done', async () => (await queue.describe()).done === ids.length)
+  await worker.finish()
+  expect(worker.lines('begin').map(([id, attempt]) => `${id} ${attempt}`)).to.have.members(ids.map((id) => `${id} 1`))
+  await add(stage, ['a 0', `b block-${hourMs}`])
+  const stuck = sdk.drive(`work ${stage.grpc} jobs 2 ${hourMs}`, env)
+  await stuck.until('the quick job is reported', async () => (await queue.describe()).done === ids.length + 1)
 }
 
 /** It waits for a lock to run out, which takes ten seconds. */

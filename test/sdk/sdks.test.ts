@@ -18,17 +18,22 @@ import {
   transformThroughCuts,
 } from './outages.js'
 import {
+  blockingJobs,
   delayedJobs,
+  deletedTopic,
   failingJobs,
+  frozenWorker,
   jobsThroughFailovers,
   killedWorker,
   orderThroughOutages,
+  redrivenJobs,
   refusedOrder,
 } from './queues.js'
 import { hooks, poisonInBatch, startTime } from './reading.js'
 import { rebalance } from './rebalance.js'
 import { buildTimeoutMs, languages, Sdk } from './sdk.js'
 import { cleanUp, Stage, temporaryFolder } from './stage.js'
+import { closedConsumer, closedWorker } from './stopping.js'
 
 const scenarios = {
   'stores each record once and in order through cut connections': produceThroughCuts,
@@ -60,12 +65,18 @@ const scenarios = {
   'retries the jobs of a queue, and makes dead letters of them': failingJobs,
   'works on a queue in the order of each key, through cut connections and a restart': orderThroughOutages,
   'refuses to work on a queue without its order': refusedOrder,
+  "names the cause in a queue's letter, and sends a letter back once": redrivenJobs,
+  'opens a queue again after its topic was deleted': deletedTopic,
+  "finishes a queue's jobs when it is closed, or gives them back at the limit": closedWorker,
+  "finishes a group's records when it is closed, or leaves them at the limit": closedConsumer,
 }
 
 /** These mostly wait, so ordinary runs leave them out. */
 const lockScenarios = {
   "renews its locks in a queue, and gets a killed worker's job": killedWorker,
   'works on a queue while each broker is killed': jobsThroughFailovers,
+  'starts no job of a queue whose lock ran out in a freeze': frozenWorker,
+  "keeps and reports a queue's jobs while they block its thread": blockingJobs,
 }
 
 const toolchains = { go: ['go'], java: ['javac', 'mvn'], python: ['python3'], rust: ['cargo'] }
