@@ -14,6 +14,9 @@ import {
 import { mayAdminister } from '../frame/session.js'
 import { ChangeButton, type FieldsOf, type Values } from './form.js'
 import { RowList } from './row-list.js'
+import { scopeText } from './scope-text.js'
+
+export { scopeText }
 
 const team = 'a team: everything that begins with a prefix'
 
@@ -38,12 +41,6 @@ function editsOf(values: Values): RowChange[] {
     checkEffect(row)
     return { table: 'acls', action: 'set', row }
   })
-}
-
-export function scopeText({ resource, pattern, name }: AclRow): string {
-  if (resource === 'cluster') return 'the cluster'
-  if (pattern === 'prefixed') return `${resource}s that begin with “${visibleInLine(name)}”`
-  return name === '*' ? `every ${resource}` : `${resource} “${visibleInLine(name)}”`
 }
 
 export function Acls() {

@@ -6,25 +6,22 @@ import { useSignal } from '@preact/signals'
 import type { ComponentChildren, JSX } from 'preact'
 import { visibleInLine } from '#core/base/text/safe-text.js'
 import { auditTopicName } from '#core/cluster/metadata/internal-topics.js'
-import type { AclRow } from '#core/cluster/metadata/rows.js'
-import { scopeText } from '../access/acls.js'
 import { address, hrefOf, keep } from '../frame/address.js'
 import { Answered, Notice, Title } from '../parts/notice.js'
 import { type Column, Table } from '../parts/table.js'
 import { useAnswer } from '../store/answer.js'
-import { dayText, exactText, none, sizeText, timeText } from '../words.js'
+import { dayText, exactText, none, timeText } from '../words.js'
 import { filterOf, findEntries, maxEntries, type StoredEntry, views } from './entries.js'
+import { sentenceOf } from './sentence.js'
 
 const firstDepth = 5000
 const refreshMs = 3000
 const maxDetailCharacters = 400
 const columns: readonly Column[] = [
-  ['When'],
-  ['Who'],
-  ['What'],
-  ['Outcome'],
+  ['When', 'words'],
+  ['What happened', 'words'],
   ['From', 'low'],
-  ['Details', 'grow words anywhere low'],
+  ['Details', 'words low'],
 ]
 const messagesPath = ['topics', auditTopicName, 'messages']
 
@@ -37,24 +34,11 @@ function fieldsText(value: unknown): string {
     .join(', ')
 }
 
-/** Only the changes of ACLs have the fields of an ACL. */
-function changeText({
-  table,
-  action,
-  values,
-  ...row
-}: AclRow & { table: string; action: string; values?: object }): string {
-  const verb = action === 'set' ? 'add' : action
-  return table === 'acls'
-    ? `${verb} for ${row.principal}: ${row.permission} ${row.operation} on ${scopeText(row)}`
-    : `${action} ${fieldsText({ ...row, ...values })}`
-}
-
-function detailsText({ operation, details }: StoredEntry): string {
-  if (operation === 'Traffic')
-    return `wrote ${sizeText(Number(details['writtenBytes']))}, read ${sizeText(Number(details['readBytes']))}`
-  const { changes } = details
-  const text = Array.isArray(changes) && changes[0]?.table ? changes.map(changeText).join('; ') : fieldsText(details)
+/** Leaves out the long parts that the sentence has: a failure's message, and the fields of ACLs. */
+function detailsText({ operation, outcome, resourceName, details }: StoredEntry): string {
+  const { message: _message, ...rest } = details
+  const shown = outcome === 'failed' ? rest : resourceName === 'acls' && outcome === 'done' ? {} : details
+  const text = [operation, fieldsText(shown)].filter(Boolean).join(', ')
   return text.length > maxDetailCharacters ? `${text.slice(0, maxDetailCharacters)}…` : text
 }
 
@@ -65,9 +49,9 @@ function cellsOf(entry: StoredEntry): ComponentChildren[] {
     <a key="" href={hrefOf(messagesPath, { from: `0:${entry.offset}` })}>
       {dayText(timeMs)} {timeText(timeMs)}
     </a>,
-    visibleInLine(entry.principal) || none,
-    visibleInLine(`${entry.operation} ${entry.resourceName}`),
-    outcome === 'done' ? outcome : <b class={outcome === 'denied' ? 'bad' : 'warn'}>{outcome}</b>,
+    <span key="" class={outcome === 'done' ? '' : outcome === 'denied' ? 'bad' : 'warn'}>
+      {visibleInLine(sentenceOf(entry))}
+    </span>,
     entry.address || none,
     visibleInLine(detailsText(entry)),
   ]
@@ -139,7 +123,7 @@ export function Audit(): JSX.Element {
             {entries.length === 0 ? (
               <Notice title="No such entries" text="The search is case-sensitive." />
             ) : (
-              <Table label={view.name} columns={columns} rows={entries.map(cellsOf)} />
+              <Table label={view.name} look="audit" columns={columns} rows={entries.map(cellsOf)} />
             )}
             {entries.length === maxEntries ? (
               <p>

@@ -136,6 +136,10 @@ function withoutSecrets(edit: RowEdit): object {
   const { name, roles, topics, groups, certificateNames, disabled } = user
   const tokenIds = user.tokens?.map(({ id }) => id)
   const mechanisms = user.passwords?.map(({ mechanism }) => mechanism)
-  const deleted = edit.action === 'edit' && { revokeTokens: edit.revokeTokens, deletePasswords: edit.deletePasswords }
-  return { table, action, name, roles, topics, groups, certificateNames, disabled, tokenIds, mechanisms, ...deleted }
+  const ofEdit = edit.action === 'edit' && {
+    revokeTokens: edit.revokeTokens,
+    deletePasswords: edit.deletePasswords,
+    ...(edit.expect === 'new' && { isNew: true }),
+  }
+  return { table, action, name, roles, topics, groups, certificateNames, disabled, tokenIds, mechanisms, ...ofEdit }
 }
