@@ -4,6 +4,7 @@
  */
 import { type Signal, signal, useSignal } from '@preact/signals'
 import type { RequestedEdit, RowsChanged } from '#core/frontend/access/row-documents.js'
+import { StreamBusError } from '#src/client/browser.js'
 import { sendChanges, warningsIn } from '#src/client/row-requests.js'
 import { client } from '../frame/session.js'
 import { Button, Command } from '../parts/button.js'
@@ -82,6 +83,16 @@ export function ChangeButton({ look = 'small', ...change }: Change & { look?: st
   )
 }
 
+/** The broker names a bad value by its path in the request, such as `changes[0].roles[0]`. A form has labels. */
+function withLabel(thrown: unknown, fields: readonly (Field | false)[]): StreamBusError {
+  const { name, message, remedy } = StreamBusError.from(thrown)
+  const worded = message.replace(/^changes\[\d+\]\S*?(\w+)(\[\d+\])? /, (_, key: string, index?: string) => {
+    const [, label = key] = fields.find((field) => field && field[0] === key) || []
+    return index === undefined ? `${label} ` : `an entry of ${label} `
+  })
+  return new StreamBusError(name, worded, { remedy: worded === message ? remedy : 'Correct it, and try again.' })
+}
+
 function ChangeDialog({ title, note, fields, initial = {}, edits }: Change) {
   const typed = useSignal(initial)
   const error = useSignal<unknown>(undefined)
@@ -95,7 +106,7 @@ function ChangeDialog({ title, note, fields, initial = {}, edits }: Change) {
       if (result.tokens.length + warningsIn(result).length > 0) showDialog(<Outcome result={result} />)
       else closeDialog()
     } catch (thrown) {
-      error.value = thrown
+      error.value = withLabel(thrown, fields?.(typed.value) ?? [])
     }
     isBusy.value = false
   }

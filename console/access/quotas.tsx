@@ -63,6 +63,13 @@ function cellsOf(row: QuotaRow) {
   ]
 }
 
+function newQuota(typed: Values): QuotaEdit[] {
+  if (limits.every(([key]) => typed[key] === '')) {
+    throw new StreamBusError('USAGE', 'the quota has no limit', { remedy: 'Fill in at least one, such as Produce.' })
+  }
+  return editsOf({ user: entityOf(typed['user']), clientId: entityOf(typed['clientId']) }, typed)
+}
+
 export function Quotas() {
   return (
     <RowList
@@ -78,7 +85,7 @@ export function Quotas() {
           title="Set a quota"
           note="Name a user, a client id or both, and at least one limit."
           fields={() => [['user', 'User', entityHint], ['clientId', 'Client id', entityHint], ...limits]}
-          edits={(typed) => editsOf({ user: entityOf(typed['user']), clientId: entityOf(typed['clientId']) }, typed)}
+          edits={newQuota}
         />
       )}
     </RowList>
