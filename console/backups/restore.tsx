@@ -2,37 +2,56 @@
  * Restores topics: it shows the broker's plan first, as `streambus restore` does, and then starts exactly that.
  * Runs on: browsers. Touches: the broker.
  */
-import { useSignal } from '@preact/signals'
+import { signal, useSignal } from '@preact/signals'
 import type { JSX } from 'preact'
+import { useLayoutEffect, useRef } from 'preact/hooks'
 import type { RestorePlan, RestoreRequest } from '#core/archive/archive-api.js'
-import { laterWarnings, plannedFacts, shownPointOf } from '#core/archive/plan-texts.js'
+import { plannedFacts, shownPointOf } from '#core/archive/plan-texts.js'
 import { restoreWords } from '#core/archive/restore-request.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { manageArchive } from '#src/client/manage-requests.js'
 import { client } from '../frame/session.js'
 import { ActionDialog } from '../parts/action-dialog.js'
 import { Command, commandLine } from '../parts/button.js'
-import { Modal, closeDialog, showDialog } from '../parts/dialog.js'
-import { TopicLinks } from '../pipeline/node-parts.js'
 import { startPlaceOf } from '../topic/place.js'
 import { capital, dayText, timeText, utc } from '../words.js'
 
 export const momentText = (timeMs: number): string => `${dayText(timeMs)} ${timeText(timeMs)}`
 
+export interface Begun {
+  readonly shown: RestorePlan
+  readonly started: RestorePlan
+}
+
+/** The restore that the user has started, for as long as the page of backups stays open. */
+export const begun = signal<Begun | undefined>(undefined)
+
+/** As in the command line, a time ago may lack its minus, because no backup lies in the future. */
 function choiceOf(typed: string): RestoreRequest['at'] {
   if (typed === '') return undefined
   if (/^\d{1,15}$/.test(typed)) return { number: Number(typed) }
   if (/^[a-z]/i.test(typed)) return { name: typed }
-  const place = startPlaceOf(typed, Date.now(), utc.value)
-  if (place?.kind === 'time') return { timeMs: place.timestampMs }
-  throw new StreamBusError('USAGE', `the point is "${typed}"`, {
-    remedy: 'Use its number, its name, or a time such as -15m or 09:30.',
+  try {
+    const place = startPlaceOf(
+      /^[\d.]+[a-z]/.test(typed) ? `-${typed}` : typed.replace(/^\d:/, '0$&'),
+      Date.now(),
+      utc.value,
+    )
+    if (place.kind === 'time') return { timeMs: place.timestampMs }
+  } catch {
+    // Its error is about places in a topic.
+  }
+  throw new StreamBusError('USAGE', `“${typed}” is not a point or a time`, {
+    remedy: 'Use a point’s number or name, or a time such as 15m, 09:30 or 2027-01-08 09:30.',
   })
 }
 
 function Plan({ plan: { topics, notes, warningCount = 0 } }: { plan: RestorePlan }): JSX.Element {
+  const element = useRef<HTMLDivElement>(null)
+  // The focus leaves the form's fields, so that a second Enter doesn't start the restore.
+  useLayoutEffect(() => element.current!.focus(), [])
   return (
-    <div class="preview" role="status">
+    <div class="preview" role="status" tabIndex={-1} ref={element}>
       {topics.map((topic) => (
         <dl key={topic.as} class="pairs">
           {[
@@ -54,44 +73,20 @@ function Plan({ plan: { topics, notes, warningCount = 0 } }: { plan: RestorePlan
   )
 }
 
-function Begun({ shown, started }: { shown: RestorePlan; started: RestorePlan }): JSX.Element {
-  return (
-    <Modal label="The restore has begun" look="">
-      <div class="dialog">
-        <h2>The restore has begun</h2>
-        <p onClick={closeDialog}>
-          The row “Restoring” on this page shows its progress, and disappears when it is done. It restores{' '}
-          <TopicLinks names={started.topics.map(({ as }) => as)} />.
-        </p>
-        {laterWarnings(shown, started).map((note) => (
-          <p key={note} class="warn">
-            {capital(note)}
-          </p>
-        ))}
-        <div class="actions">
-          <button type="button" class="button main" onClick={closeDialog}>
-            Close
-          </button>
-        </div>
-      </div>
-    </Modal>
-  )
-}
-
 export function Restore({ start }: { start: RestoreRequest }): JSX.Element {
   const at = start.at !== undefined && 'number' in start.at ? String(start.at.number) : ''
   const form = useSignal({ topics: start.topics?.join(', ') ?? '', at, as: start.as ?? '', replace: false })
   const planned = useSignal<{ form: object; request: RestoreRequest; plan: RestorePlan } | undefined>(undefined)
   // A change of the form makes the plan void.
   const current = planned.value?.form === form.value ? planned.value : undefined
-  const run = async (): Promise<false> => {
+  const run = async (): Promise<boolean> => {
     if (current !== undefined) {
       const started = await manageArchive(client.value!, 'restore', {
         ...current.request,
         at: shownPointOf(current.request, current.plan),
       })
-      showDialog(<Begun shown={current.plan} started={started} />)
-      return false
+      begun.value = { shown: current.plan, started }
+      return true
     }
     const asked = form.value
     const topics = asked.topics.split(/[\s,]+/).filter((name) => name !== '')
