@@ -30,6 +30,8 @@ export interface TopView {
   readonly topics: readonly TopicView[]
   /** The consumer groups that are furthest behind, excluding those that keep up. */
   readonly groups: readonly GroupLagSummary[]
+  /** Whether further groups are behind. */
+  readonly hasMoreGroups?: boolean
   /** When the broker answered, on performance.now(). */
   readonly receivedMs: number
 }
@@ -63,10 +65,10 @@ export class Poller {
       this.topicsAskedMs = startMs
       await Promise.all([this.pollTopics(signal), this.pollGroups(signal)])
     } else this.broker.add(await this.status(signal))
-    const { groups } = this
+    const groups = { groups: this.groups.slice(0, maxGroups), hasMoreGroups: this.groups.length > maxGroups }
     const broker = this.broker.view()!
     const cluster = broker.status.cluster && (await this.cluster.poll(this.client, broker.status.cluster, signal))
-    return { broker, cluster, topics: this.topics.view(), groups, receivedMs: performance.now() }
+    return { broker, cluster, topics: this.topics.view(), ...groups, receivedMs: performance.now() }
   }
 
   /**
@@ -101,7 +103,7 @@ export class Poller {
   private async pollGroups(signal: AbortSignal | undefined): Promise<void> {
     if (!this.hasGroups || isOlderThan(this.client, '0.6')) return
     try {
-      const worst = await worstGroups(this.client, { prefix: '', limit: maxGroups }, this.patience(signal))
+      const worst = await worstGroups(this.client, { prefix: '', limit: maxGroups + 1 }, this.patience(signal))
       this.groups = worst.filter(({ lagMs }) => lagMs >= keepsUpMs)
     } catch (error) {
       this.hasGroups = StreamBusError.from(error).retriable

@@ -7,7 +7,11 @@ import { type ClusterView, copiesOf, known } from './cluster-model.js'
 import type { TopView } from './poller.js'
 
 /** JSON has no NaN, so unknown values become null. */
-export function topDocument({ broker, cluster, topics, groups }: TopView, server: string, timeMs: number): object {
+export function topDocument(
+  { broker, cluster, topics, groups, hasMoreGroups }: TopView,
+  server: string,
+  timeMs: number,
+): object {
   const { status } = broker
   return {
     time: new Date(timeMs).toISOString(),
@@ -37,6 +41,7 @@ export function topDocument({ broker, cluster, topics, groups }: TopView, server
     })),
     topics: topics.map((topic) => ({ ...topic, recordsPerSecond: rounded(topic.recordsPerSecond) })),
     groups: groups.map(({ group, lagRecords, lagMs, isExact }) => ({ group, lagRecords, lagMs, isExact })),
+    ...(hasMoreGroups && { hasMoreGroups }),
     accounts: status.accounts,
     ...(cluster && { cluster: clusterPart(cluster) }),
   }

@@ -3,7 +3,6 @@
  * Runs on: main. Touches: nothing.
  */
 import { upTo } from '#core/client/record-total.js'
-import type { GroupLagSummary } from '#core/wire/protocol/codecs.generated.js'
 import { aliasOf } from '#core/base/text/name-alias.js'
 import { behindText } from '../groups/group-lines.js'
 import { bar, sparkline } from '#src/terminal/bars.js'
@@ -12,6 +11,7 @@ import { Line, type Style } from '#src/terminal/line.js'
 import { bytesText, countText, latencyText, percentText, shortCountText } from '#core/base/text/quantities.js'
 import { printable } from '#src/terminal/text-width.js'
 import type { BrokerView, Flow, Latency, ShardView } from './broker-model.js'
+import type { TopView } from './poller.js'
 import type { TopicView } from './topic-model.js'
 
 export interface RenderOptions {
@@ -153,7 +153,7 @@ function shareStyle(share: number, { colours }: RenderOptions): Style {
 }
 
 /** Returns nothing while all groups keep up. */
-export function groupLines(groups: readonly GroupLagSummary[], renderOptions: RenderOptions): string[] {
+export function groupLines({ groups, hasMoreGroups }: TopView, renderOptions: RenderOptions): string[] {
   if (groups.length === 0) return []
   const nameColumns = nameColumnsOf(renderOptions)
   const head = new Line(renderOptions.columns).left('GROUP', nameColumns).right('BEHIND', 12).right('RECORDS', 15)
@@ -164,7 +164,9 @@ export function groupLines(groups: readonly GroupLagSummary[], renderOptions: Re
       .right(boundText(lagRecords, isExact, 15), 15)
       .toString(),
   )
-  return [renderOptions.colours.dim(head.toString()), ...rows, '']
+  const { dim } = renderOptions.colours
+  const more = new Line(renderOptions.columns).add('more groups are behind; "streambus group list" shows all', dim)
+  return [dim(head.toString()), ...rows, ...(hasMoreGroups ? [more.toString()] : []), '']
 }
 
 /** A long number is rounded to make room for the words. */

@@ -193,7 +193,7 @@ export class TopScreen implements LiveView {
   }
 
   private addView(lines: string[], view: TopView, bodyRows: number, renderOptions: RenderOptions): void {
-    const { broker, cluster, topics, groups } = view
+    const { broker, cluster, topics } = view
     const { accounts } = broker.status
     if (this.showsAccounts && accounts.length > 0) return void lines.push(...accountLines(accounts, renderOptions))
     const share = Math.floor(bodyRows * shardShare)
@@ -204,7 +204,7 @@ export class TopScreen implements LiveView {
       lines.push(...clusterLines(cluster, broker, rowLimits, renderOptions), '')
       if (bodyRows - lines.length - own.length >= minRowsBelow) lines.push(...own)
     }
-    lines.push(...groupLines(groups, renderOptions))
+    lines.push(...groupLines(view, renderOptions))
     const accountRows = Math.max(0, Math.min(share, bodyRows - lines.length - minRowsBelow + 2))
     lines.push(...accountLines(notableAccounts(accounts).slice(0, accountRows), renderOptions))
     lines.push(topicHead(this.sort, renderOptions))
@@ -251,7 +251,7 @@ function ownLines({ broker, cluster }: TopView, maxShards: number, renderOptions
 
 /** One table with everything, for `--once` and when there is no terminal. */
 export function wholeTable(view: TopView, server: string, given: Omit<RenderOptions, 'withCurves'>): string[] {
-  const { broker, cluster, topics, groups } = view
+  const { broker, cluster, topics } = view
   const renderOptions: RenderOptions = {
     ...given,
     columns: Math.max(given.columns, columnsFor(topics)),
@@ -270,7 +270,7 @@ export function wholeTable(view: TopView, server: string, given: Omit<RenderOpti
       : clusterLines(cluster, broker, rowLimits, renderOptions)
   const lines = [first.toString(), '', ...totals, '', ...ownLines(view, broker.shards.length, renderOptions)]
   lines.push(...accountLines(notableAccounts(broker.status.accounts), renderOptions))
-  lines.push(...groupLines(groups, renderOptions), topicHead('records/s', renderOptions))
+  lines.push(...groupLines(view, renderOptions), topicHead('records/s', renderOptions))
   const rows = sortTopics(topics, 'records/s', false).map((topic) => topicLine(topic, renderOptions))
   return [...lines, ...(rows.length === 0 ? ['none yet'] : rows)].map((line) => line.trimEnd())
 }

@@ -77,6 +77,8 @@ describe('the screen of top', () => {
     const groups = [{ group: 'shop', lagRecords: 1204, lagMs: 252_000, sampledMs: 0 }]
     const text = drawn(screenOf({ ...viewOf(3), groups }), 80, 24)
     expect(text).to.match(/\nGROUP +BEHIND +RECORDS\nshop +4 m 12 s +1,204\n\nTOPIC /)
+    const cut = drawn(screenOf({ ...viewOf(3), groups, hasMoreGroups: true }), 80, 24)
+    expect(cut).to.match(/1,204\nmore groups are behind; .*\n\nTOPIC /)
   })
 
   it('never draws past its size, however small', () => {
