@@ -2,7 +2,8 @@
  * Shows why the dead letters of a group or a queue failed, and sends them back to it.
  * Runs on: browsers. Touches: the broker.
  */
-import { useSignal } from '@preact/signals'
+import { signal as signalOf } from '@preact/signals'
+import { useMemo } from 'preact/hooks'
 import { aliasOf } from '#core/base/text/name-alias.js'
 import { visibleInLine } from '#core/base/text/safe-text.js'
 import type { Client } from '#src/client/browser.js'
@@ -21,6 +22,7 @@ import { quoted } from '../parts/quoted.js'
 import { Table } from '../parts/table.js'
 import { useAnswer } from '../store/answer.js'
 import { timeHere } from '../store/live.js'
+import { recordPlaceText } from '../topic/place.js'
 import { countOf, exactText, spanText } from '../words.js'
 
 /** A group that subscribes by pattern may have thousands of topics. */
@@ -54,87 +56,137 @@ async function deadLettersOf(
   return found
 }
 
+/** `id` is PARTITION:OFFSET, which an address could take for a time of day. */
+export function recordHref(topic: string, id: string): string {
+  const [partition, offset] = id.split(':').map(Number)
+  return hrefOf(['topics', topic, 'messages'], { from: recordPlaceText(partition!, offset!) })
+}
+
 function Causes({ topic, causes }: DeadLetterTopic) {
+  const others = causes.slice(maxCauses)
+  const otherCount = others.reduce((sum, { count }) => sum + count, 0)
   return (
-    <Table
-      label={`Why letters are in ${topic}`}
-      columns={[
-        ['Why they failed', 'words grow'],
-        ['From', 'low'],
-        ['Last one', 'num'],
-        ['Letters', 'num'],
-      ]}
-      rows={causes.slice(0, maxCauses).map((cause) => [
-        <a key="" href={hrefOf(['topics', topic, 'messages'], { from: cause.place })}>
-          {visibleInLine(cause.reason) || 'No reason was given'}
-        </a>,
-        cause.topic,
-        `${spanText(Date.now() - timeHere(cause.newestMs))} ago`,
-        exactText(cause.count),
-      ])}
-    />
+    <>
+      <Table
+        label={`Why letters are in ${topic}`}
+        columns={[
+          ['Why they failed', 'words grow'],
+          ['From', 'low'],
+          ['Last one', 'num'],
+          ['Letters', 'num'],
+        ]}
+        rows={causes.slice(0, maxCauses).map((cause) => [
+          <a key="" href={recordHref(topic, cause.place)}>
+            {visibleInLine(cause.reason) || 'No reason was given'}
+          </a>,
+          cause.topic,
+          `${spanText(Date.now() - timeHere(cause.newestMs))} ago`,
+          exactText(cause.count),
+        ])}
+      />
+      {others.length > 0 && (
+        <p class="faint">
+          This leaves out {countOf(others.length, 'rarer cause')} with {countOf(otherCount, 'letter')}. The command{' '}
+          <code>streambus dead-letters list {topic}</code> shows more.
+        </p>
+      )}
+    </>
   )
 }
 
 interface PanelProps {
   readonly group: string
   readonly topics: readonly string[]
-  /** Only a queue has it. The letters are counted again when it changes. */
-  readonly deadCount?: number
+  /** Only a queue has it. The letters are read again when its `version` changes. */
+  readonly queue?: { readonly version: string; readonly pendingLetters: number | undefined; onSent(): void }
 }
 
-export function DeadLetterPanel({ group, topics, deadCount }: PanelProps) {
-  const isQueue = deadCount !== undefined
+/** The last press of a button. It stays on the page after the letters are gone. */
+interface Sending {
+  readonly topic: string
+  /** Undefined if there were too many to count. */
+  readonly total: number | undefined
+  readonly sent: number
+  /** The letters whose jobs their topic has deleted. */
+  readonly missing: number
+  readonly isOver: boolean
+  readonly error?: unknown
+}
+
+function sendingText({ topic, total, sent, missing, isOver, error }: Sending): string {
+  if (!isOver) return `Sending back: ${exactText(sent)}${total ? ` of ${exactText(Math.max(sent, total))}` : ''} …`
+  const isLate = sent + missing === 0 && error === undefined
+  return isLate ? 'The letters had been sent back already.' : `Sent back ${countOf(sent, 'letter')} from ${topic}.`
+}
+
+export function DeadLetterPanel({ group, topics, queue }: PanelProps) {
+  const isQueue = queue !== undefined
   const asked = useAnswer(
     (current, signal) => deadLettersOf(current, group, topics, signal),
-    `${group} ${topics.join(' ')} ${deadCount}`,
+    `${group} ${topics.join(' ')} ${queue?.version}`,
     0,
     isQueue,
   )
   const found = asked.answer.value.value ?? []
-  const error = useSignal<unknown>(undefined)
-  /** The letters whose jobs their topic has deleted. */
-  const missing = useSignal(0)
-  const send = async (topic: string, toTopic = false) => {
-    let [sent, left] = [0, 0]
-    try {
-      const counters = { onDone: () => sent++, onMissing: () => left++ }
-      await sendBack(client.value!, topic, { group, toTopic, ...counters, isEnough: () => false })
-      error.value = undefined
-    } catch (thrown) {
-      error.value = thrown
-    }
-    missing.value = left
+  const sending = useMemo(() => signalOf<Sending | undefined>(undefined), [group])
+  const last = sending.value
+  const totalOf = ({ count }: DeadLetterTopic) => (count < maxLetters ? count : queue?.pendingLetters)
+  const send = async (one: DeadLetterTopic, toTopic = false) => {
+    const update = (change: Partial<Sending>) => (sending.value = { ...sending.value!, ...change })
+    sending.value = { topic: one.topic, total: totalOf(one), sent: 0, missing: 0, isOver: false }
+    await sendBack(client.value!, one.topic, {
+      group,
+      toTopic,
+      onDone: () => update({ sent: sending.value!.sent + 1 }),
+      onMissing: () => update({ missing: sending.value!.missing + 1 }),
+      isEnough: () => false,
+    }).catch((error: unknown) => update({ error }))
+    update({ isOver: true })
     asked.again()
-    return `Sent ${exactText(sent)}`
+    queue?.onSent()
   }
-  const maySend = (topic: string) => may('write', 'topic', topic) && (!isQueue || may('read', 'group', group))
+  const maySend = ({ topic, causes }: DeadLetterTopic) =>
+    isQueue
+      ? may('read', 'group', group) && causes.every((cause) => may('read', 'topic', cause.topic))
+      : may('write', 'topic', topic)
   return (
     <>
       {found.map((one) => (
         <section key={one.topic} class="letters">
           <h2>
-            {one.count >= maxLetters ? 'More than ' : ''}
-            {countOf(one.count, 'dead letter')} in {one.topic}
+            {totalOf(one) === undefined && 'More than '}
+            {countOf(totalOf(one) ?? one.count, 'dead letter')} in {one.topic}
           </h2>
           <Causes {...one} />
+          {one.count >= maxLetters && <p class="faint">These are the causes of the first {exactText(maxLetters)}.</p>}
           <p>Once the cause is fixed, send them back. Only this {isQueue ? 'queue' : 'group'} gets them.</p>
           {aliasOf(group) === group && (
             <Command text={commandLine(`dead-letters redrive ${one.topic} --group ${quoted(group)}`)} />
           )}
-          {maySend(one.topic) && <Button onClick={() => send(one.topic)}>Send all back</Button>}
-          {missing.value > 0 && (
+          {maySend(one) && (
+            <Button disabled={last?.isOver === false} onClick={() => send(one)}>
+              Send all back
+            </Button>
+          )}
+          {last?.isOver && last.topic === one.topic && last.missing > 0 && (
             <>
               <p class="warn" role="status">
-                {countOf(missing.value, 'letter')} stayed, because the topic has deleted the original. You can add a
-                copy of each letter that holds its record. Every reader of the topic then sees it.
+                {countOf(last.missing, 'letter')} stayed, because the topic has deleted the original. You can add a copy
+                of each letter that holds its record. Every reader of the topic then sees it.
               </p>
-              <Button onClick={() => send(one.topic, true)}>Add copies to the topic</Button>
+              <Button onClick={() => send(one, true)}>Add copies to the topic</Button>
             </>
           )}
         </section>
       ))}
-      <Problem error={error.value ?? (isQueue ? asked.answer.value.error : undefined)} />
+      {last && (
+        <section class="letters">
+          <p role="status" aria-busy={!last.isOver}>
+            <b>{sendingText(last)}</b>
+          </p>
+        </section>
+      )}
+      <Problem error={last?.error ?? (isQueue ? asked.answer.value.error : undefined)} />
     </>
   )
 }

@@ -51,10 +51,14 @@ export function groupConcernsOf(
     const detail = `${countOf(unknown.unreachable, 'partition')} of ${aliasOf(unknown.group)} can’t be reached`
     return { why: 'failed', detail }
   }
-  const [worst] = value.rows
-  const behindMs = worst !== undefined && worst.memberCount > 0 ? (worst.track.last?.behindMs ?? 0) : 0
-  if (value.late.length > 0 || behindMs < trailingMs) return value.late.map(concernOf)
-  return { why: 'trailing', group: aliasOf(worst!.group), behindMs }
+  const behindMsOf = ({ track }: GroupRow): number => track.last?.behindMs ?? 0
+  const worst = value.rows.find((row) => behindMsOf(row) >= trailingMs)
+  if (value.late.length > 0 || worst === undefined) return value.late.map(concernOf)
+  return {
+    why: worst.memberCount > 0 ? 'trailing' : 'unread',
+    group: aliasOf(worst.group),
+    behindMs: behindMsOf(worst),
+  }
 }
 
 function concernOf({ group: name, track, memberCount, stopped }: GroupRow): Concern {

@@ -80,7 +80,11 @@ function VerdictOfHour({ found, own, pipeline }: VerdictProps) {
   const state = own && { ...own, ...(clusterDocument.value && { cluster: clusterDocument.value }) }
   const summary = pipeline.error ? { ...noPipeline, connectorError: pipeline.error.message } : pipeline.value
   const isWaiting =
-    newestShown.value === undefined || summary === undefined || (me.value?.seesBroker === true && state === undefined)
+    newestShown.value === undefined ||
+    summary === undefined ||
+    (me.value?.seesBroker === true && state === undefined) ||
+    // An all-clear needs a look at the queues too.
+    (pipeline.value?.hasAllQueues === false && !('why' in found) && found.length === 0)
   const samples = figures.between(nowMs.value - hourMs, nowMs.value)
   const { sentence, tone, call, concerns } = verdictOf(
     samples,
@@ -136,7 +140,10 @@ export function Overview() {
   const look = groups.answer.value
   // Polling stops while the tab is hidden, and answers freeze while the page is paused.
   const shownSinceMs = useMemo(() => Date.now(), [isHidden.value, isStill.value])
-  const found = seesGroups.value ? groupConcernsOf(look, shownSinceMs, nowMs.value) : ({ why: 'no right' } as const)
+  const sees = isWholeBroker.value ? undefined : seesTopics.value ? 'own topics' : 'nothing'
+  const found = seesGroups.value
+    ? groupConcernsOf(look, shownSinceMs, nowMs.value)
+    : ({ why: 'no right', sees } as const)
   return (
     <Answered of={topics} what="The topics">
       {({ items, all }) =>

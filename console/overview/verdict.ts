@@ -77,10 +77,12 @@ const noFindings: PipelineFindings = { sentence: '', concerns: [], explainsRefus
 
 /** Why there is no all-clear, although no group is known to need attention. */
 export type Uncertainty =
-  | { readonly why: 'waiting' | 'no right' }
+  | { readonly why: 'waiting' }
+  /** The user may see no groups. `sees` is what the samples cover, unless that is the whole broker. */
+  | { readonly why: 'no right'; readonly sees?: 'own topics' | 'nothing' | undefined }
   | { readonly why: 'failed'; readonly detail: string }
-  /** A group is behind, but not far enough to need attention. */
-  | { readonly why: 'trailing'; readonly group: string; readonly behindMs: number }
+  /** A group is behind, but not far enough to need attention. One without members may be meant to rest. */
+  | { readonly why: 'trailing' | 'unread'; readonly group: string; readonly behindMs: number }
 
 export interface Verdict {
   readonly sentence: string
@@ -147,12 +149,15 @@ function problemsOf(state: BrokerState | undefined, groups: readonly Concern[], 
 function calmOf(samples: readonly HistorySample[], doubt: Uncertainty | undefined): Headline {
   if (doubt?.why === 'waiting') return { sentence: 'Looking at the groups …', tone: 'faint' }
   if (doubt?.why === 'failed') return { sentence: 'The groups can’t be checked.', tone: 'warn' }
-  if (doubt?.why === 'trailing') {
-    return { sentence: `${doubt.group} is ${spanText(doubt.behindMs)} behind.`, tone: '' }
+  if (doubt !== undefined && doubt.why !== 'no right') {
+    const members = doubt.why === 'unread' ? ' has no members, and' : ''
+    return { sentence: `${doubt.group}${members} is ${spanText(doubt.behindMs)} behind.`, tone: '' }
   }
   const isQuiet = samples.every(({ writtenPerS, readPerS }) => writtenPerS <= 0 && readPerS <= 0)
   if (doubt === undefined) return { sentence: isQuiet ? 'All is quiet.' : 'Everything flows.', tone: '' }
-  return { sentence: `${isQuiet ? 'No records flow' : 'Records flow'}. Your token sees no groups.`, tone: '' }
+  if (doubt.sees === 'nothing') return { sentence: 'Your token sees no topics and no groups.', tone: '' }
+  const where = doubt.sees === undefined ? '' : ' in your topics'
+  return { sentence: `${isQuiet ? 'No records flow' : 'Records flow'}${where}. Your token sees no groups.`, tone: '' }
 }
 
 const backupProblemsOf = (state: BrokerState | undefined) =>

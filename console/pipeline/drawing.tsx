@@ -68,7 +68,7 @@ function Node({ node, at, isCentre }: { node: PipelineNode; at: Point; isCentre:
   )
 }
 
-function Label({ edge: { from, perS, lagMs, problem }, at }: { edge: PipelineEdge; at: Point }): JSX.Element {
+function Label({ edge: { from, perS, lagMs, problem, letters }, at }: { edge: PipelineEdge; at: Point }): JSX.Element {
   const isRead = from.startsWith('topic:')
   const stuck = lagMs >= 1000 ? lagText(lagMs) : 'stuck'
   return (
@@ -80,6 +80,9 @@ function Label({ edge: { from, perS, lagMs, problem }, at }: { edge: PipelineEdg
     >
       <b>{rateText(perS)}</b>
       {(problem !== '' || lagMs >= 0) && <span>{problem ? stuck : lagText(lagMs)}</span>}
+      {letters !== undefined && (
+        <b class="warn">{letters.replace(/^has | letters?$/g, '').replace('may have', 'maybe')}</b>
+      )}
     </p>
   )
 }

@@ -73,6 +73,14 @@ function Edges({ map: { nodes, edges } }: { map: PipelineMap }): JSX.Element {
           <EdgeEnd node={nodeOf(programOf(edge))} /> {visibleInLine(edge.problem)}
         </p>
       ))}
+      {edges.map(
+        ({ from, letters }) =>
+          letters !== undefined && (
+            <p key={from} class="reason warn">
+              <EdgeEnd node={nodeOf(from)} /> {letters}
+            </p>
+          ),
+      )}
       <h2>Edges</h2>
       <Table
         label="Edges"

@@ -4,9 +4,10 @@
  */
 import type { JSX } from 'preact'
 import { upTo } from '#core/client/record-total.js'
-import { troubleOf } from '#core/frontend/figures/queue-trouble.js'
+import { letterTroubleOf, troubleOf } from '#core/frontend/figures/queue-trouble.js'
 import type { JobCounts, QueueSummary } from '#core/wire/protocol/queue-documents.js'
-import { countText } from '../words.js'
+import { me } from '../frame/session.js'
+import { capital, countText } from '../words.js'
 
 export const states = ['waiting', 'delayed', 'running', 'retrying', 'dying'] as const
 
@@ -32,7 +33,8 @@ function stateOf(queue: QueueSummary): readonly [text: string, tone: string] {
   const { waiting, delayed, running, retrying, dying, workers } = queue
   const trouble = troubleOf(queue)
   if (trouble === 'is held up') return ['Held up', 'bad']
-  if (queue.topics.length === 0) return ['No topic that you may see', 'calm']
+  if (queue.topics.length === 0)
+    return me.value?.isAdmin ? ['Its topic doesn’t exist', 'warn'] : ['No topic that you may see', 'calm']
   if (queue.holdsRetention)
     return [`Old jobs hold back retention${workers === 0 ? ', and there is no worker' : ''}`, 'warn']
   if (trouble === 'is behind') return ['Behind', 'warn']
@@ -44,5 +46,8 @@ function stateOf(queue: QueueSummary): readonly [text: string, tone: string] {
 
 export function QueueState({ queue }: { queue: QueueSummary }): JSX.Element {
   const [text, tone] = stateOf(queue)
-  return <span class={`lag ${tone}`}>{text}</span>
+  const letters = letterTroubleOf(queue)
+  if (letters === '') return <span class={`lag ${tone}`}>{text}</span>
+  const sentence = text === 'No jobs' ? capital(letters) : `${text}; ${letters}`
+  return <span class={`lag ${tone === 'bad' ? tone : 'warn'}`}>{sentence}</span>
 }

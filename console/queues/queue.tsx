@@ -23,7 +23,7 @@ import { JobCount, QueueState, states } from './queue-words.js'
 import { askWhy, JobLink, Why } from './why.js'
 
 const refreshMs = 2000
-/** Counting dead letters reads them all, so it is repeated at most this often. */
+/** Finding the causes of dead letters reads them all, so it is repeated at most this often. */
 const recountMs = 10_000
 const maxRows = 100
 const totals = [
@@ -38,6 +38,7 @@ type Props = { readonly queue: QueueDescription }
 const unfinishedIn = (counts: JobCounts): number => states.reduce((sum, state) => sum + counts[state], 0)
 
 function Counts({ queue }: Props): JSX.Element {
+  const { pendingLetters } = queue
   return (
     <section class="job-counts">
       <div>
@@ -59,7 +60,13 @@ function Counts({ queue }: Props): JSX.Element {
           {totals.map(([total, words, tone]) => (
             <div key={total}>
               <dt>{words}</dt>
-              <dd class={queue[total] > 0 ? tone : ''}>{countText(queue[total])}</dd>
+              {total === 'dead' && pendingLetters !== undefined && queue.dead > 0 ? (
+                <dd class={pendingLetters > 0 ? 'warn' : ''}>
+                  {countText(pendingLetters)} <i class="total">left of {countText(queue.dead)}</i>
+                </dd>
+              ) : (
+                <dd class={queue[total] > 0 ? tone : ''}>{countText(queue[total])}</dd>
+              )}
             </div>
           ))}
         </dl>
@@ -68,12 +75,16 @@ function Counts({ queue }: Props): JSX.Element {
   )
 }
 
-function DeadLetters({ queue: { group, deadLetterTopic, dead } }: Props): JSX.Element | null {
-  const deadCount = useMemo(() => dead, [Math.floor(nowMs.value / recountMs)])
+function DeadLetters({ queue, onSent }: Props & { onSent(): void }): JSX.Element | null {
+  const { group, deadLetterTopic, dead, pendingLetters } = queue
+  const version = useMemo(
+    () => `${dead} ${pendingLetters}`,
+    [Math.floor(nowMs.value / recountMs), pendingLetters === 0],
+  )
   if (deadLetterTopic === '' || dead === 0) return null
   if (!may('read', 'topic', deadLetterTopic))
     return <p class="note">To see its dead letters, you need the right to read {deadLetterTopic}.</p>
-  return <DeadLetterPanel group={group} topics={[deadLetterTopic]} deadCount={deadCount} />
+  return <DeadLetterPanel group={group} topics={[deadLetterTopic]} queue={{ version, pendingLetters, onSent }} />
 }
 
 function Jobs({ queue }: Props): JSX.Element | null {
@@ -258,7 +269,7 @@ export function Queue({ name }: { name: string }): JSX.Element {
             ))}
             <Counts queue={queue} />
             {queue.topics.length > 0 && <Why queue={queue} />}
-            <DeadLetters queue={queue} />
+            <DeadLetters queue={queue} onSent={asked.again} />
             <Jobs queue={queue} />
             <Partitions queue={queue} />
             <Members queue={queue} />

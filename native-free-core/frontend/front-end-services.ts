@@ -48,6 +48,7 @@ import type { Account } from './fair/account.js'
 import type { Registry } from './schemas/registry.js'
 import { SchemaChecks } from './schemas/schema-checks.js'
 import type { BatchCheck, CheckedBatch } from './workers/schema-messages.js'
+import { LetterCounts } from './queues/letter-counts.js'
 import { Queues } from './queues/queues.js'
 import { Pipeline } from './pipeline/pipeline.js'
 import type { Writer } from './figures/write-counters.js'
@@ -111,6 +112,7 @@ export class BaseServices<Context extends BaseOperationContext = BaseOperationCo
   readonly groups: GroupProxy
   readonly transactions: TransactionProxy
   readonly transactionalWrites: TransactionalWrites
+  readonly letterCounts: LetterCounts = new LetterCounts(this)
   private usedQueues: Queues | undefined
 
   constructor(context: Context) {

@@ -4,20 +4,12 @@
  */
 import { expect } from 'chai'
 import { type ArchivedBroker, ArchiveStage, numbered } from '../support/archive-fixture.js'
-import { FakeS3 } from '../support/fake-s3.js'
+import { FakeS3, useKeys } from '../support/fake-s3.js'
 import { Seaweed } from '../support/seaweed.js'
 import { until } from '../support/until.js'
 import { filled, range, type, typeUntil, valuesOf } from './remedies/operator.js'
 
 const secret = 'please erase me'
-
-/** Workers copy the environment when they start. */
-function useKeys(environment: Record<string, string>): () => void {
-  const before = Object.keys(environment).map((name) => [name, process.env[name]] as const)
-  Object.assign(process.env, environment)
-  return () =>
-    before.forEach(([name, value]) => (value === undefined ? delete process.env[name] : (process.env[name] = value)))
-}
 
 /** Leaves the topic orders, and returns what the command says about a deleted one. */
 async function erase(broker: ArchivedBroker): Promise<string> {

@@ -5,6 +5,7 @@
 import { expect } from 'chai'
 import { type OidcFixture, startOidcFixture } from '../support/oidc-fixture.js'
 import { auth0, auth0Api, cognito, entra, groupIds } from '../support/provider-claims.js'
+import { quiet, untilCounts } from '../support/queue-fixture.js'
 import { until } from '../support/until.js'
 import { chromiumPath } from './chromium.js'
 import { ConsoleRoom } from './console-room.js'
@@ -43,6 +44,22 @@ describe('signing in to the console', () => {
     await room.see('Sign in to this broker')
     expect(await room.page.evaluate('JSON.stringify(sessionStorage)')).not.to.include('eyJ')
     expect(room.complaints).to.deep.equal([])
+  })
+
+  it("names a provider's user in the audit, and sends its dead letters back", async () => {
+    fixture.provider.lifeSeconds = 3600
+    const queue = fixture.root.queue('mails', { partitions: 1 })
+    await queue.add(1)
+    const working = queue.work({ ...quiet, retry: { attempts: 1 } }, () => expect.fail())
+    await untilCounts(queue, { pendingLetters: 1 })
+    await queue.close()
+    await working
+    await room.open('/queues/mails', fixture.broker.port)
+    await signIn()
+    await room.page.click('text=Send all back')
+    await room.see('Sent back 1 letter')
+    await room.page.goto(`http://${fixture.server}/audit`)
+    await room.see('oidc:alice sent dead letters back to queue mails.')
   })
 
   it('keeps its refresh token while the provider is out of reach, says why it waits, and signs out', async () => {

@@ -108,7 +108,7 @@ describe('queues in the console', () => {
   it('says why any job waits', async () => {
     await open('/queues/mails')
     await room.see('Job 0:4: next in line')
-    expect(await counts()).to.equal('2,1,1,1,0,1,1,0,0')
+    expect(await counts()).to.equal('2,1,1,1,0,1,1 left of 1,0,0')
     await button('Why 0:2').click()
     await room.see(/Job 0:2: next attempt in .* failed: <img src=x>/)
     await room.see('1 dead letter in mails.dead')
@@ -144,7 +144,10 @@ describe('queues in the console', () => {
   it("doesn't offer to mark a queue's letter by a copy that no worker gets", async () => {
     await open('/topics/mails.dead/produce?like=0:0')
     await room.see('no worker gets a copy that you send here')
-    expect(await room.page.inputValue('#headers')).to.not.contain('dead-letter-again')
+    const typed = await room.page.evaluate(
+      "[...document.querySelectorAll('input, textarea')].map((one) => one.value).join()",
+    )
+    expect(typed).to.not.contain('dead-letter-again')
     await room.page.getByRole('link', { name: 'Add a corrected job to its topic' }).click()
     await room.page.waitForURL('**/topics/mails/produce?like=0%3A0')
   })

@@ -67,8 +67,15 @@ describe('the figures of queues', () => {
     const edges = await edgesAround(fixture.client, 'idle', 'topic:idle > queue:idle')
     expect(edges['topic:idle > queue:idle'].problem).to.equal('has no worker')
     expect(edges['topic:idle > queue:idle'].lagMs).to.be.at.least(3_600_000)
-    const { queues } = await pipelineOf(fixture.client, 'summary')
-    expect(queues.map(({ name, problem }) => `${name} ${problem}`)).to.eql(['hidden is held up', 'idle has no worker'])
+    const { queues } = await until(async () => {
+      const summary = await pipelineOf(fixture.client, 'summary')
+      return !JSON.stringify(summary).includes('may have') && summary
+    })
+    expect(queues.map(({ name, problem }) => `${name} ${problem}`)).to.eql([
+      'hidden is held up',
+      'idle has no worker',
+      'mails has 1 dead letter',
+    ])
     expect(queues[0].reason).to.contain('hidden.dead')
   })
 
@@ -111,6 +118,7 @@ describe('the figures of queues', () => {
     await client.admin().alterTopicConfig('idle', { 'retention.ms': '30m' })
     await until(async () => (await holders()).join() === 'idle')
     expect(await cli('queue list')).to.contain('idle: its unfinished jobs hold back retention, so its topic grows\n')
+    expect(await cli('queue list')).to.match(/mails has 1 dead letter; see: .* dead-letters list mails.dead\n/)
     expect(await cli('queue describe idle')).to.contain('Topic idle grows past its retention')
     await until(async () => (await seriesFor(rootToken)).includes('holds_retention{queue="idle"} 1'))
     expect(await seriesFor(rootToken)).to.include('holds_retention{queue="mails"} 0')

@@ -250,3 +250,11 @@ function error(status: number, code: string, more = ''): Reply {
 function escaped(text: string): string {
   return text.replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('>', '&#x3E;').replaceAll("'", '&#39;')
 }
+
+/** Workers copy the environment when they start. Returns a function that undoes the change. */
+export function useKeys(environment: Record<string, string>): () => void {
+  const before = Object.keys(environment).map((name) => [name, process.env[name]] as const)
+  Object.assign(process.env, environment)
+  return () =>
+    before.forEach(([name, value]) => (value === undefined ? delete process.env[name] : (process.env[name] = value)))
+}

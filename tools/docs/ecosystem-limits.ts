@@ -126,6 +126,12 @@ export const ecosystemLimits: Readonly<Record<string, readonly LimitRow[]>> = {
       test: 'unit/frontend/pipeline.test.ts > forgets the quietest writers',
     },
     {
+      what: 'Pending dead letters of all queues that a broker counts exactly',
+      limit: fixedLimits.countedLetters.toLocaleString('en'),
+      effect: 'Beyond that, the counts are estimates.',
+      test: 'unit/frontend/letter-tally.test.ts > goes on counting when it has no room',
+    },
+    {
       what: 'Processes of flows that a broker remembers',
       limit: `${fixedLimits.flowProcesses}, for a week`,
       effect: 'The oldest report of the user with the most is forgotten.',

@@ -158,6 +158,8 @@ export const fixedLimits = {
   historyEvents: 1000,
   /** Combinations of topic, user and client whose writes a broker remembers. */
   pipelineWriters: 10_000,
+  /** Pending dead letters of queues that a front end remembers in order to count them. */
+  countedLetters: 100_000,
   /** Processes of flows whose reports a broker remembers. */
   flowProcesses: 200,
   /** The length of one such report. */

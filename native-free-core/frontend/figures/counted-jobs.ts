@@ -1,5 +1,6 @@
 /**
- * Corrects a queue's number of waiting jobs. Its coordinator takes each offset that it hasn't read for a job.
+ * Adds to a queue's counts what its coordinator doesn't know. The coordinator takes each offset that it hasn't read for
+ * a waiting job, and doesn't follow the dead letters that it has stored.
  * Runs on: front-end threads. Touches: the rings through proxies.
  */
 import type { UnreadJobs } from '#core/coordinators/share/messages.js'
@@ -10,7 +11,22 @@ import { standingsOf } from '../shards/standings.js'
 /** If the shards take longer, the upper bound has to do. */
 const patienceMs = 500
 
-export async function withCountedJobs<Queue extends QueueSummary & Partial<Pick<QueueDescription, 'partitions'>>>(
+type CountedQueue = QueueSummary & Partial<Pick<QueueDescription, 'partitions'>>
+
+export async function withCountedJobs<Queue extends CountedQueue>(
+  services: BaseServices,
+  queue: Queue & UnreadJobs,
+): Promise<Queue> {
+  const [counted, pendingLetters] = await Promise.all([withoutGaps(services, queue), pendingLettersOf(services, queue)])
+  return pendingLetters === undefined ? counted : { ...counted, pendingLetters }
+}
+
+async function pendingLettersOf(services: BaseServices, queue: QueueSummary): Promise<number | undefined> {
+  if (queue.deadLetterTopic === '') return undefined
+  return queue.dead === 0 ? 0 : services.letterCounts.pendingOf(queue.group, queue.deadLetterTopic)
+}
+
+async function withoutGaps<Queue extends CountedQueue>(
   services: BaseServices,
   { unread = [], ...rest }: Queue & UnreadJobs,
 ): Promise<Queue> {

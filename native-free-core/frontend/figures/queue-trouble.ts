@@ -2,6 +2,7 @@
  * Decides whether a queue needs a look, for the console, the pipeline's map and the choice of queues in the metrics.
  * Runs on: main, and browsers. Touches: nothing.
  */
+import { countText } from '#core/base/text/quantities.js'
 import type { QueueSummary } from '#core/wire/protocol/queue-documents.js'
 
 /** Longer than a worker takes to restart. */
@@ -21,4 +22,14 @@ export function troubleOf({
   if (problem !== '') return 'is held up'
   if (workers === 0 && waitedMs > unservedMs) return 'has no worker'
   return waitedMs > lateMs ? 'is behind' : ''
+}
+
+/** Completes the sentence "The queue …". It is empty if no letter is pending, or the caller may not see their topic. */
+export function letterTroubleOf({
+  dead = 0,
+  deadLetterTopic,
+  pendingLetters: count,
+}: Partial<Pick<QueueSummary, 'dead' | 'deadLetterTopic' | 'pendingLetters'>>): string {
+  if (dead === 0 || deadLetterTopic === '' || count === 0) return ''
+  return count === undefined ? 'may have dead letters' : `has ${countText(count)} dead letter${count === 1 ? '' : 's'}`
 }

@@ -4,6 +4,7 @@
  */
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import { isCount, isText, listOf, objectOf, oneOf, type Shape } from '#core/base/text/json-shape.js'
+import { roundedSpanText } from '#core/base/text/quantities.js'
 import { type FlowReport, flowReportIntervalMs, type FlowSummary } from '#core/wire/protocol/pipeline-documents.js'
 import { hourMs } from '../figures/history.js'
 import type { Writer } from '../figures/write-counters.js'
@@ -33,6 +34,7 @@ export const isFlowReport = objectOf({
   steps: listOf(objectOf({ kind: isText, topics: isNames, after: listOf(isCount) })),
 })
 
+const stoppedRemedy = 'Start its program again, or delete its group if the flow is no longer needed'
 const silentMs = 3 * flowReportIntervalMs
 /** A failure must still be there after a long weekend. */
 const keptMs = 7 * 24 * hourMs
@@ -102,7 +104,7 @@ export function flowSummaryOf(reports: readonly KeptReport[], lagMs: number, sta
   const warning = running.find((one) => one.report.reason !== '')?.report.reason ?? ''
   const [problem, reason] = {
     running: stall === '' ? ['', warning] : ['is stuck', warning || stall],
-    ended: ['', ''],
+    ended: stall === '' ? ['', ''] : [`is stopped, and ${roundedSpanText(lagMs)} behind`, stoppedRemedy],
     failed: ['has failed', report.reason],
     silent: ['has no process', 'It stopped reporting. Its program was killed, has lost the broker, or hangs in a step'],
   }[state] as [string, string]

@@ -11,7 +11,7 @@ import type {
   PipelineEdge,
   PipelineNode,
 } from '#core/wire/protocol/pipeline-documents.js'
-import { troubleOf } from '../figures/queue-trouble.js'
+import { letterTroubleOf, troubleOf } from '../figures/queue-trouble.js'
 import type { Reading } from '../groups/reading.js'
 import { configTopicOf, connectorPath, stateTopicOf, workerGroupOf } from './connector-summary.js'
 import type { QueueRow } from './seen-queues.js'
@@ -142,7 +142,8 @@ export class PipelineGraph {
       const lagMs = oldest === null ? 0 : oldest.topic === topic ? oldest.waitedMs : -1
       this.edge(this.topic(topic), id, { perS: topics.length === 1 ? donePerS : -1, lagMs, problem })
     }
-    if (shows(deadLetterTopic)) this.edge(id, this.topic(deadLetterTopic), { perS: deadPerS })
+    if (shows(deadLetterTopic))
+      this.edge(id, this.topic(deadLetterTopic), { perS: deadPerS, letters: letterTroubleOf(queue) })
   }
 
   private addWriter(writer: SeenWriter): void {
@@ -175,9 +176,12 @@ export class PipelineGraph {
   }
 
   /** Rates add up, and the first problem stays. */
-  private edge(from: string, to: string, { perS = -1, lagMs = -1, problem = '' }: Partial<PipelineEdge>): void {
+  private edge(from: string, to: string, facts: Partial<PipelineEdge>): void {
+    const { perS = -1, lagMs = -1, problem = '', letters = '' } = facts
     const known = this.edgesByEnds.get(`${from} ${to}`) ?? { perS: -1, lagMs: -1, problem: '' }
     this.edgesByEnds.set(`${from} ${to}`, {
+      ...known,
+      ...(letters !== '' && { letters }),
       from,
       to,
       perS: perS < 0 ? known.perS : perS + Math.max(0, known.perS),

@@ -28,7 +28,7 @@ import {
 } from './flow-reports.js'
 import { defaultCentre, neighbourhoodOf, type Reach } from './neighbourhood.js'
 import { isFinal, PipelineGraph, type SeenWriter } from './pipeline-graph.js'
-import { isQueueRow, type QueueRow, queueRowsOf, troubledOf, visiblePartOf } from './seen-queues.js'
+import { isQueueRow, type QueueRow, queueRowsOf, troubledAmong, visiblePartOf } from './seen-queues.js'
 import { type WriterRow, Writers } from './writers.js'
 import type { Reading } from '../groups/reading.js'
 
@@ -115,7 +115,8 @@ export class Pipeline {
       connectors: seen.connectors.map((one) => ({ ...one, gaps: [], tables: [] })),
       flows: seen.flows.map((one) => ({ ...one, steps: [] })),
       refusals: refusalsOf(seen.writers),
-      queues: seen.queues.flatMap(troubledOf).slice(0, maxTroubledQueues),
+      queues: troubledAmong(seen.queues).slice(0, maxTroubledQueues),
+      hasAllQueues: seen.hasAllQueues,
       connectorError: seen.connectorError,
       missingBrokers: seen.missingBrokers,
     } satisfies documents.PipelineSummary

@@ -20,6 +20,8 @@ export interface PipelineSummary {
   readonly refusals: readonly RefusedWrites[]
   /** The queues that need a look. A release without queues leaves it out. */
   readonly queues?: readonly TroubledQueue[]
+  /** False while the brokers are still looking at the queues. A release before 0.28 leaves it out. */
+  readonly hasAllQueues?: boolean
   /** Why the connectors can't be read, or empty. */
   readonly connectorError: string
   readonly missingBrokers: readonly number[]
@@ -150,6 +152,8 @@ export interface PipelineEdge {
   readonly lagMs: number
   /** Why it is stuck, or empty. */
   readonly problem: string
+  /** On the way from a queue to its dead letters, while some are pending: words such as "has 6 dead letters". */
+  readonly letters?: string
 }
 
 export interface PipelineMap {

@@ -47,6 +47,11 @@ export interface QueueSummary extends JobCounts, JobTotals {
   readonly topics: readonly string[]
   /** Empty if it has none, or if you may not see it. */
   readonly deadLetterTopic: string
+  /**
+   * Its dead letters that have not been sent back. Absent if you may not see their topic, and while the broker can't
+   * read it to its end.
+   */
+  readonly pendingLetters?: number
   /** Workers that asked for jobs in the last 15 seconds or still have some, and Kafka's members. */
   readonly workers: number
   /** Null if no job waits. */

@@ -7,6 +7,7 @@ import { nearestOf } from '#core/base/errors/nearest.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { countText, spanText } from '#core/base/text/quantities.js'
 import { visibleInLine } from '#core/base/text/safe-text.js'
+import { letterTroubleOf } from '#core/frontend/figures/queue-trouble.js'
 import type { Client, CountedRange, JobCounts, QueueDescription, QueueSummary } from '#src/client/index.js'
 import { quoted } from '../command-line.js'
 import { confirm } from '../confirm.js'
@@ -60,12 +61,18 @@ export async function listQueues(invocation: Invocation, prefix: string): Promis
     one.oldest === null ? '-' : spanText(one.oldest.waitedMs),
   ]
   printTable(['QUEUE', 'WORKERS', ...stateHeads, 'DONE', 'DEAD', 'OLDEST'], queues.map(rowOf))
-  for (const { group, problem, holdsRetention } of queues) {
+  for (const queue of queues) {
+    const { group, problem, holdsRetention, deadLetterTopic } = queue
+    const letters = letterTroubleOf(queue)
+    if (letters !== '')
+      printStderr(visibleInLine(`${group} ${letters}; see: ${lettersCommand(invocation, deadLetterTopic)}`))
     if (problem !== '') printStderr(visibleInLine(`${group}: ${problem}`))
     if (holdsRetention)
       printStderr(visibleInLine(`${group}: its unfinished jobs hold back retention, so its topic grows`))
   }
 }
+
+const lettersCommand = ({ typed }: Invocation, topic: string): string => `${typed} dead-letters list ${quoted(topic)}`
 
 function jobCells(counts: JobCounts, isExact: boolean): (string | number)[] {
   const words = upTo(counts.waiting, isExact)
@@ -93,7 +100,7 @@ async function described(client: Client, name: string): Promise<QueueDescription
 function topicOf({ group, topics }: QueueDescription, { topic }: TopicOption): string {
   const chosen = topic ?? (topics.length === 1 ? topics[0] : undefined)
   if (chosen !== undefined && topics.includes(chosen)) return chosen
-  const message = `queue ${group} takes jobs from ${topics.join(', ') || 'no topic that you may see'}`
+  const message = `queue ${group} takes jobs from ${topics.join(', ') || 'no topic that exists and that you may see'}`
   throw new StreamBusError('USAGE', message, { remedy: 'Name one of its topics with --topic.' })
 }
 
@@ -101,7 +108,7 @@ export function describeQueue(invocation: Invocation, name: string): Promise<voi
   return withClient(invocation, async (client) => {
     const queue = await described(client, name)
     if (invocation.isJson) return printJson(queue)
-    const { oldest, deadLetterTopic, partitions, isEstimate } = queue
+    const { oldest, deadLetterTopic, partitions, isEstimate, pendingLetters } = queue
     const why =
       oldest &&
       (await client
@@ -115,6 +122,7 @@ export function describeQueue(invocation: Invocation, name: string): Promise<voi
     const others = (['dropped', 'expired'] as const).flatMap((total) =>
       queue[total] > 0 ? `${countText(queue[total])} ${total}` : [],
     )
+    const pending = queue.dead > 0 && pendingLetters !== undefined ? `${countText(pendingLetters)} pending; ` : ''
     printFacts([
       ['queue', name],
       ['topics', queue.topics.join(', ') || 'none'],
@@ -127,10 +135,7 @@ export function describeQueue(invocation: Invocation, name: string): Promise<voi
           ? 'no job waits'
           : `${oldest.id} has waited ${spanText(oldest.waitedMs)}${why ? `: ${why.text}` : ''}`,
       ],
-      [
-        'dead letters',
-        deadLetterTopic === '' ? 'none' : `${invocation.typed} dead-letters list ${quoted(deadLetterTopic)}`,
-      ],
+      ['dead letters', deadLetterTopic === '' ? 'none' : pending + lettersCommand(invocation, deadLetterTopic)],
     ])
     if (partitions.length > 1) {
       const busiest = [...partitions].sort((one, other) => openCount(other) - openCount(one)).slice(0, maxRows)

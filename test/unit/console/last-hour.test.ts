@@ -143,6 +143,10 @@ describe('the verdict', () => {
     const sentenceOf = (doubt: Uncertainty) => verdictOf(hour(), state, doubt, nowMs).sentence.replaceAll('\u202f', ' ')
     expect(sentenceOf({ why: 'waiting' })).to.equal('Looking at the groups …')
     expect(sentenceOf({ why: 'no right' })).to.equal('Records flow. Your token sees no groups.')
+    expect(sentenceOf({ why: 'no right', sees: 'own topics' })).to.match(/^Records flow in your topics\./)
+    expect(sentenceOf({ why: 'unread', group: 'old', behindMs: 50_000 })).to.equal(
+      'old has no members, and is 50 s behind.',
+    )
     expect(sentenceOf({ why: 'failed', detail: 'no coordinator' })).to.equal('The groups can’t be checked.')
     expect(sentenceOf({ why: 'trailing', group: 'shipping', behindMs: 110_000 })).to.equal(
       'shipping is 1 m 50 s behind.',

@@ -6,7 +6,7 @@ import { expect } from 'chai'
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import { queueMetricsOf } from '#core/frontend/figures/queue-metrics.js'
 import { PipelineGraph } from '#core/frontend/pipeline/pipeline-graph.js'
-import { queueRowsOf, troubledOf, visiblePartOf } from '#core/frontend/pipeline/seen-queues.js'
+import { queueRowsOf, troubledAmong, troubledOf, visiblePartOf } from '#core/frontend/pipeline/seen-queues.js'
 
 const counts = { waiting: 0, delayed: 0, running: 0, retrying: 0, dying: 0, done: 0, dead: 0, dropped: 0, expired: 0 }
 const queueOf = (group: string, fields = {}) => ({
@@ -57,6 +57,23 @@ describe('a queue in the pipeline', () => {
       troubledOf(queueOf('q', { workers, oldest: waited('q', waitedMs) }))[0]?.problem
     expect([problemAfter(30_000, 0), problemAfter(30_001, 0)]).to.eql([undefined, 'has no worker'])
     expect([problemAfter(300_000, 1), problemAfter(300_001, 1)]).to.eql([undefined, 'is behind'])
+  })
+
+  it('needs a look while dead letters are pending or not counted, but after those whose jobs are held up', () => {
+    const queues = [
+      queueOf('sent', { dead: 6, pendingLetters: 0 }),
+      queueOf('dead', { dead: 6, pendingLetters: 2 }),
+      queueOf('uncounted', { dead: 6 }),
+      visiblePartOf(queueOf('hidden', { dead: 6, pendingLetters: 2 }), (_, topic) => topic === 'hidden'),
+      queueOf('held', { dead: 1, pendingLetters: 1, problem: 'no topic' }),
+    ]
+    const troubled = troubledAmong(queues)
+    expect(troubled.map(({ name, problem }) => `${name} ${problem}`)).to.eql([
+      'held is held up',
+      'dead has 2 dead letters',
+      'uncounted may have dead letters',
+    ])
+    expect(troubled[0].reason).to.equal('no topic. It also has 1 dead letter')
   })
 
   it("gives no topic the rate of all, or the age of another topic's job", () => {

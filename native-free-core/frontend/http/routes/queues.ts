@@ -67,7 +67,12 @@ const summary = {
   holdsRetention: flag("Its first unfinished job is older than the topic's retention, so the topic grows."),
   problem: text("Why dead letters can't be stored or the topic can't be read. Empty if all is well."),
 }
-const description = objectOf({
+const pendingLetters = integer(
+  "Dead letters that were not sent back. Absent if their topic is hidden or can't be read.",
+)
+const withPendingLetters = (fields: Readonly<Record<string, Schema>>): Schema =>
+  objectOf({ ...fields, pendingLetters }, Object.keys(fields))
+const description = withPendingLetters({
   ...summary,
   settings: inForce,
   partitions: arrayOf({ type: 'object' }, 'The counts and offsets of each partition.'),
@@ -262,7 +267,7 @@ export const queueRoutes: readonly Route[] = [
     answers: {
       200: json(
         'A page of the queues that you may see.',
-        objectOf({ items: arrayOf(objectOf(summary), 'The queues, by name.'), next: nextPage }),
+        objectOf({ items: arrayOf(withPendingLetters(summary), 'The queues, by name.'), next: nextPage }),
       ),
     },
     errors: ['COORDINATOR_NOT_AVAILABLE'],
