@@ -16,8 +16,6 @@ import { ChangeButton, type FieldsOf, type Values } from './form.js'
 import { RowList } from './row-list.js'
 import { scopeText } from './scope-text.js'
 
-export { scopeText }
-
 const team = 'a team: everything that begins with a prefix'
 
 const fields: FieldsOf = (values) => {

@@ -46,7 +46,7 @@ function cellsOf(entry: StoredEntry): ComponentChildren[] {
   const timeMs = Date.parse(entry.time)
   const { outcome } = entry
   return [
-    <a key="" href={hrefOf(messagesPath, { from: `0:${entry.offset}` })}>
+    <a key="" href={hrefOf(messagesPath, { record: `0:${entry.offset}` })}>
       {dayText(timeMs)} {timeText(timeMs)}
     </a>,
     <span key="" class={outcome === 'done' ? '' : outcome === 'denied' ? 'bad' : 'warn'}>

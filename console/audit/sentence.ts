@@ -115,7 +115,8 @@ export function sentenceOf(entry: AuditEntry): string {
   const { principal, operation, outcome, error, details } = entry
   const who = principal || 'Somebody'
   if (operation === 'Traffic') {
-    return `${who} wrote ${sizeText(Number(details['writtenBytes']))} and read ${sizeText(Number(details['readBytes']))}.`
+    const [written, read] = ['writtenBytes', 'readBytes'].map((name) => sizeText(Number(details[name])))
+    return `${who} wrote ${written} and read ${read}.`
   }
   const all = deedsOf(entry)
   const shown = all.length > maxDeeds ? all.slice(0, maxDeeds - 1) : all

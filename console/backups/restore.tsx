@@ -13,7 +13,7 @@ import { manageArchive } from '#src/client/manage-requests.js'
 import { client } from '../frame/session.js'
 import { ActionDialog } from '../parts/action-dialog.js'
 import { Command, commandLine } from '../parts/button.js'
-import { startPlaceOf } from '../topic/place.js'
+import { timeOfText } from '../topic/place.js'
 import { capital, dayText, timeText, utc } from '../words.js'
 
 export const momentText = (timeMs: number): string => `${dayText(timeMs)} ${timeText(timeMs)}`
@@ -31,16 +31,8 @@ function choiceOf(typed: string): RestoreRequest['at'] {
   if (typed === '') return undefined
   if (/^\d{1,15}$/.test(typed)) return { number: Number(typed) }
   if (/^[a-z]/i.test(typed)) return { name: typed }
-  try {
-    const place = startPlaceOf(
-      /^[\d.]+[a-z]/.test(typed) ? `-${typed}` : typed.replace(/^\d:/, '0$&'),
-      Date.now(),
-      utc.value,
-    )
-    if (place.kind === 'time') return { timeMs: place.timestampMs }
-  } catch {
-    // Its error is about places in a topic.
-  }
+  const timeMs = timeOfText(/^[\d.]+[a-z]/.test(typed) ? `-${typed}` : typed, Date.now(), utc.value)
+  if (timeMs !== undefined) return { timeMs }
   throw new StreamBusError('USAGE', `“${typed}” is not a point or a time`, {
     remedy: 'Use a point’s number or name, or a time such as 15m, 09:30 or 2027-01-08 09:30.',
   })

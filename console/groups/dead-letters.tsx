@@ -17,12 +17,12 @@ import {
 import { hrefOf } from '../frame/address.js'
 import { client, may } from '../frame/session.js'
 import { Button, Command, commandLine } from '../parts/button.js'
+import { checkOnline } from '../parts/leaving.js'
 import { Problem } from '../parts/notice.js'
 import { quoted } from '../parts/quoted.js'
 import { Table } from '../parts/table.js'
-import { useAnswer } from '../store/answer.js'
+import { refreshAnswers, useAnswer } from '../store/answer.js'
 import { timeHere } from '../store/live.js'
-import { recordPlaceText } from '../topic/place.js'
 import { countOf, exactText, spanText } from '../words.js'
 
 /** A group that subscribes by pattern may have thousands of topics. */
@@ -56,12 +56,6 @@ async function deadLettersOf(
   return found
 }
 
-/** `id` is PARTITION:OFFSET, which an address could take for a time of day. */
-export function recordHref(topic: string, id: string): string {
-  const [partition, offset] = id.split(':').map(Number)
-  return hrefOf(['topics', topic, 'messages'], { from: recordPlaceText(partition!, offset!) })
-}
-
 function Causes({ topic, causes }: DeadLetterTopic) {
   const others = causes.slice(maxCauses)
   const otherCount = others.reduce((sum, { count }) => sum + count, 0)
@@ -76,7 +70,7 @@ function Causes({ topic, causes }: DeadLetterTopic) {
           ['Letters', 'num'],
         ]}
         rows={causes.slice(0, maxCauses).map((cause) => [
-          <a key="" href={recordHref(topic, cause.place)}>
+          <a key="" href={hrefOf(['topics', topic, 'messages'], { record: cause.place })}>
             {visibleInLine(cause.reason) || 'No reason was given'}
           </a>,
           cause.topic,
@@ -98,7 +92,7 @@ interface PanelProps {
   readonly group: string
   readonly topics: readonly string[]
   /** Only a queue has it. The letters are read again when its `version` changes. */
-  readonly queue?: { readonly version: string; readonly pendingLetters: number | undefined; onSent(): void }
+  readonly queue?: { readonly version: string; readonly pendingLetters: number | undefined }
 }
 
 /** The last press of a button. It stays on the page after the letters are gone. */
@@ -134,16 +128,21 @@ export function DeadLetterPanel({ group, topics, queue }: PanelProps) {
   const send = async (one: DeadLetterTopic, toTopic = false) => {
     const update = (change: Partial<Sending>) => (sending.value = { ...sending.value!, ...change })
     sending.value = { topic: one.topic, total: totalOf(one), sent: 0, missing: 0, isOver: false }
-    await sendBack(client.value!, one.topic, {
-      group,
-      toTopic,
-      onDone: () => update({ sent: sending.value!.sent + 1 }),
-      onMissing: () => update({ missing: sending.value!.missing + 1 }),
-      isEnough: () => false,
-    }).catch((error: unknown) => update({ error }))
-    update({ isOver: true })
+    try {
+      checkOnline()
+      await sendBack(client.value!, one.topic, {
+        group,
+        toTopic,
+        onDone: () => update({ sent: sending.value!.sent + 1 }),
+        onMissing: () => update({ missing: sending.value!.missing + 1 }),
+        isEnough: () => false,
+      })
+      update({ isOver: true })
+    } catch (error) {
+      update({ isOver: true, error })
+    }
     asked.again()
-    queue?.onSent()
+    refreshAnswers()
   }
   const maySend = ({ topic, causes }: DeadLetterTopic) =>
     isQueue

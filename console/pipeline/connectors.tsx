@@ -15,6 +15,7 @@ import type { ConnectorSummary, PipelineSummary } from '#core/wire/protocol/pipe
 import { address, hrefOf } from '../frame/address.js'
 import { may } from '../frame/session.js'
 import { Button, Command, commandLine } from '../parts/button.js'
+import { checkOnline } from '../parts/leaving.js'
 import { Answered, Notice, Problem, Title } from '../parts/notice.js'
 import { quoted } from '../parts/quoted.js'
 import { Table } from '../parts/table.js'
@@ -71,6 +72,7 @@ export function ConnectorList({ summary: { connectors, connectorError } }: { sum
 
 /** A new revision makes the connector's worker start it again, with the target that is stored. */
 async function change({ name, group }: ConnectorSummary, target: string | undefined): Promise<void> {
+  checkOnline()
   const path = hrefOf(['topics', configTopicOf(group), 'keys', name])
   const read = await callHttp(path, {})
   const stored = await read.json()

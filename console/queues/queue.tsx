@@ -75,7 +75,7 @@ function Counts({ queue }: Props): JSX.Element {
   )
 }
 
-function DeadLetters({ queue, onSent }: Props & { onSent(): void }): JSX.Element | null {
+function DeadLetters({ queue }: Props): JSX.Element | null {
   const { group, deadLetterTopic, dead, pendingLetters } = queue
   const version = useMemo(
     () => `${dead} ${pendingLetters}`,
@@ -84,7 +84,7 @@ function DeadLetters({ queue, onSent }: Props & { onSent(): void }): JSX.Element
   if (deadLetterTopic === '' || dead === 0) return null
   if (!may('read', 'topic', deadLetterTopic))
     return <p class="note">To see its dead letters, you need the right to read {deadLetterTopic}.</p>
-  return <DeadLetterPanel group={group} topics={[deadLetterTopic]} queue={{ version, pendingLetters, onSent }} />
+  return <DeadLetterPanel group={group} topics={[deadLetterTopic]} queue={{ version, pendingLetters }} />
 }
 
 function Jobs({ queue }: Props): JSX.Element | null {
@@ -269,7 +269,7 @@ export function Queue({ name }: { name: string }): JSX.Element {
             ))}
             <Counts queue={queue} />
             {queue.topics.length > 0 && <Why queue={queue} />}
-            <DeadLetters queue={queue} onSent={asked.again} />
+            <DeadLetters queue={queue} />
             <Jobs queue={queue} />
             <Partitions queue={queue} />
             <Members queue={queue} />

@@ -11,7 +11,6 @@ import type { QueueDescription } from '#core/wire/protocol/queue-documents.js'
 import { explainJob } from '#src/client/queues/queue-calls.js'
 import { address, hrefOf, replace } from '../frame/address.js'
 import { may } from '../frame/session.js'
-import { recordHref } from '../groups/dead-letters.js'
 import { Problem } from '../parts/notice.js'
 import { useAnswer } from '../store/answer.js'
 import { spanText } from '../words.js'
@@ -33,7 +32,7 @@ export function askWhy({ group, topic, id }: JobProps): void {
 
 export function JobLink({ topic, id }: Omit<JobProps, 'group'>): JSX.Element {
   if (!may('read', 'topic', topic)) return <b>{id}</b>
-  return <a href={recordHref(topic, id)}>{id}</a>
+  return <a href={hrefOf(['topics', topic, 'messages'], { record: id })}>{id}</a>
 }
 
 /** Keeps the last answer until the next arrives, because the oldest job of a busy queue changes all the time. */
