@@ -62,7 +62,7 @@ describe('the webhook connector', () => {
 
   it("reports a dead letter that can't be stored, and continues once it can", async () => {
     const admin = broker.client.admin()
-    await admin.createTopic({ name: `${topic}.dead`, configs: { 'max.message.bytes': 2000 } })
+    await admin.createTopic({ name: `${topic}.dead`, configs: { 'max.message.bytes': 128 } })
     endpoint.answer = (body) => [body === 'good' ? 200 : 413]
     await send('a', 'x'.repeat(5000), 'good')
     await start({ attempts: 1 }).logs('restarting')
