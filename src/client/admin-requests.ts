@@ -94,6 +94,7 @@ export class AdminRequests {
 
   private create(topic: NewTopic, options: CallOptions): Promise<{ topicId: string }> {
     const { name, partitions = 1 } = topic
+    checkPartitions(partitions)
     const configs = configEntriesOf(topic.configs)
     const write: Call<unknown>['write'] = (writer) => {
       // -1 lets the broker choose. Brokers that predate clustering refuse it.
@@ -182,6 +183,7 @@ export class AdminRequests {
   async addPartitions(name: string, total: { partitions: number }, options: CallOptions): Promise<void> {
     this.connection.checkOptions('addPartitions()', total, { partitions: 1 })
     const { partitions } = total
+    checkPartitions(partitions)
     await this.forTopic(
       name,
       {
@@ -302,4 +304,9 @@ function partitionIdOf(info: TopicInfo, partition: number): number {
   const found = info.partitions[partition]
   if (found === undefined) throw unknownPartition(info, partition)
   return found.partitionId
+}
+
+/** The request would cut off a fraction. The broker checks the range. */
+function checkPartitions(count: number): void {
+  if (Number(count) % 1 !== 0) throw new StreamBusError('USAGE', `partitions is ${count}; expected a whole number`)
 }

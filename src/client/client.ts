@@ -19,7 +19,7 @@ import { Producer } from './producer.js'
 import type { ProducerOptions } from './producer-options.js'
 import { Queue } from './queue.js'
 import type { QueueOptions } from './queue-types.js'
-import { finishCalls, forCaller, hasCalls, type Run } from './runs.js'
+import { checkCloseOptions, finishCalls, forCaller, hasCalls, type Run } from './runs.js'
 import { defaultServer } from './server-address.js'
 import { type Stream, StreamClient } from './stream.js'
 import type { StreamOptions } from './stream-types.js'
@@ -96,7 +96,6 @@ const connectOptionNames: OptionNames<ConnectOptions> = {
   onStateChange: 1,
   onThrottle: 1,
 }
-const closeOptionNames: OptionNames<CloseOptions> = { timeoutMs: 1 }
 const codecNames: OptionNames<TopicCodecs<unknown, unknown>> = { value: 1, key: 1 }
 
 /** A connection to a broker, from `connect`. It reconnects by itself. Producers, consumers and admins share it. */
@@ -226,7 +225,7 @@ export class Client {
   }
 
   private async closeAll(options: CloseOptions): Promise<void> {
-    checkOptions('close()', options, closeOptionNames)
+    checkCloseOptions(options)
     const { timeoutMs = defaultCloseTimeoutMs } = options
     try {
       if (this.loading) await this.loading.catch(() => {})

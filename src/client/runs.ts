@@ -2,6 +2,8 @@
  * What calls a program's handlers: a queue's worker, or the run of a consumer group. Closing waits for those calls.
  * Runs on: main thread of clients, browsers. Touches: the runs that it is given.
  */
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { checkOptions } from './check-options.js'
 import type { Platform } from './platform/platform.js'
 import { delay } from './waiter.js'
 
@@ -28,6 +30,13 @@ export const pollMs = 20
 export const cancelGraceMs = 1000
 
 export const hasCalls = (runs: Iterable<Run>): boolean => [...runs].some(({ callCount }) => callCount > 0)
+
+/** Throws USAGE, so that a mistyped limit doesn't cut jobs off. */
+export function checkCloseOptions(options: { readonly timeoutMs?: number | undefined }): void {
+  checkOptions('close()', options, { timeoutMs: 1 })
+  const { timeoutMs = 0 } = options
+  if (!(timeoutMs >= 0)) throw new StreamBusError('USAGE', `timeoutMs is ${timeoutMs}; expected 0 or more milliseconds`)
+}
 
 /** Stops the runs, and waits for their calls. Cancels those that outlast `timeoutMs`. */
 export async function finishCalls(runs: Iterable<Run>, timeoutMs = Number.POSITIVE_INFINITY): Promise<void> {

@@ -22,7 +22,7 @@ import type {
   RedriveOptions,
   WorkOptions,
 } from '../queue-types.js'
-import { finishCalls, forCaller, type Run } from '../runs.js'
+import { checkCloseOptions, finishCalls, forCaller, type Run } from '../runs.js'
 import type { HeaderPair } from '../text-bytes.js'
 import type { TypedTopic } from '../typed-topic.js'
 import { JobSender, type QueueToOpen } from './job-sender.js'
@@ -217,7 +217,7 @@ export class OpenQueue<Value, Key> {
 
   close(options: CloseOptions = {}): Promise<void> {
     const { connection } = this.client
-    connection.checkOptions('close()', options, { timeoutMs: 1 })
+    checkCloseOptions(options)
     const runs = [...this.runs]
     const closing = finishCalls(runs, options.timeoutMs).then(async () => {
       await Promise.all(runs.map(({ whenEnded }) => whenEnded))
