@@ -208,7 +208,9 @@ const laterParts = {
   'streams/streams': { file: 'streams', source: 'src/client/streams/streams.ts' },
   'keys/keys': { file: 'keys', source: 'src/client/keys/keys.ts' },
   'queues/queues': { file: 'queues', source: 'src/client/queues/queues.ts' },
+  redrive: { file: 'redrive', source: 'src/client/queues/redrive.ts' },
   'transactions/transactions': { file: 'transactions', source: 'src/client/transactions/transactions.ts' },
+  transform: { file: 'transform', source: 'src/client/transactions/transform.ts' },
   'transform-letters': { file: 'letters', source: 'src/client/transactions/transform-letters.ts' },
   'sign-ticket': { file: 'tickets', source: 'src/client/sign-ticket.ts' },
   'cluster/cluster': { file: 'cluster', source: 'src/client/cluster/cluster.ts' },
@@ -231,7 +233,7 @@ const loadedLater = loadingLater(laterParts)
 const queuesLater = loadingLater({ 'queues/queues': laterParts['queues/queues'] })
 // The gzip parts stay lazy, because they compute their tables when they load.
 const othersAtOnce = eagerParts(
-  Object.keys(laterParts).filter((module) => !/queues|gzip/.test(module)),
+  Object.keys(laterParts).filter((module) => !/queues|redrive|gzip/.test(module)),
   withShortNames,
 )
 

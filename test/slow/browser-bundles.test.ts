@@ -41,6 +41,7 @@ const program = `
     seen.push(value + attempt + Number(signal.aborted) - 1)
     void queue.close()
   })
+  if (added && (await queue.redrive()).sent > 0) seen.push('a letter')
   await client.close()
   // A page lives on; this process would too.
   process.stdout.write(seen.join(), () => process.exit())

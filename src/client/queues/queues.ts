@@ -10,7 +10,7 @@ import type { JobExplanation, OpenedQueue, QueueDescription } from '#core/wire/p
 import type { OptionNames } from '../check-options.js'
 import type { Client, CloseOptions } from '../client.js'
 import type { CallOptions } from '../connection.js'
-import { sendBack } from '../processing/dead-letter-reader.js'
+import { loadPart } from '../load-part.js'
 import { RetryingRequests } from '../processing/retrying-requests.js'
 import type { ProducerRecord } from '../producer-options.js'
 import type {
@@ -211,6 +211,7 @@ export class OpenQueue<Value, Key> {
     }
     const counts = { sent: 0, missing: 0 }
     const tally = { onDone: () => counts.sent++, onMissing: () => counts.missing++, isEnough: () => false }
+    const { sendBack } = await loadPart(import('./redrive.js'))
     await sendBack(this.client, deadLetterTopic, { ...options, group, ...tally })
     return counts
   }

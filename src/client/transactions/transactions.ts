@@ -25,9 +25,10 @@ import type { Producer } from '../producer.js'
 import type { Topics } from '../topics.js'
 import type { ProducerOptions } from '../producer-options.js'
 import type { Transaction, TransformOptions } from '../transaction-types.js'
+import { loadPart } from '../load-part.js'
 import { delay, orAborted } from '../waiter.js'
 import { type Identity, type MakeProducer, OpenTransaction } from './open-transaction.js'
-import { type EachRecord, transform } from './transform.js'
+import type { EachRecord } from './transform.js'
 
 const init = call(Api.InitTransactions, writeInitTransactionsRequest, readInitTransactionsResponse)
 const end = call(Api.EndTransaction, writeEndTransactionRequest, readEndTransactionResponse)
@@ -90,7 +91,9 @@ export class Transactions {
   transform(consumer: Consumer, eachRecord: EachRecord, options: TransformOptions = {}): Promise<void> {
     this.connection.checkOptions('transform()', options, { endOnSignal: 1, deadLetters: 1 })
     this.transformCount++
-    return transform(this, consumer, eachRecord, options).finally(() => this.transformCount--)
+    return loadPart(import('./transform.js'))
+      .then(({ transform }) => transform(this, consumer, eachRecord, options))
+      .finally(() => this.transformCount--)
   }
 
   runOpen<Result>(act: (open: OpenTransaction) => Promise<Result>): Promise<Result> {
