@@ -3,11 +3,12 @@
  * `streambus-delay` is due at its timestamp.
  * Runs on: every thread, and browsers. Touches: the bytes it is given.
  */
+import { delayHeader } from './delay-header.js'
 import { murmur2 } from './murmur2.js'
 import type { RecordReader } from './record-batch.js'
 import { VarintCursor } from './varint.js'
 
-export const delayHeader = 'streambus-delay'
+export { delayHeader }
 
 const cursor = new VarintCursor()
 const noBytes = new Uint8Array(0)

@@ -9,8 +9,7 @@
 import { encodeUtf8 } from '#core/base/bytes/utf8.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { Api, writeKeepDeadLettersRequest } from '#core/wire/protocol/codecs.generated.js'
-import { delayHeader } from '#core/storage/log/delayed-record.js'
-import { RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'
+import { delayHeader } from '#core/storage/log/delay-header.js'
 import {
   againHeader,
   deadLetterPrefix,
@@ -26,7 +25,6 @@ import type { Connection } from '../connection.js'
 import type { ConsumedRecord } from '../consumed-record.js'
 import type { Producer } from '../producer.js'
 import type { ProducerRecord } from '../producer-options.js'
-import { bytesOrNull, headerPairs } from '../text-bytes.js'
 import { reasonOf } from './failure-reason.js'
 
 export { againHeader, deadLetterPrefix }
@@ -152,11 +150,17 @@ export function fitted(letter: Letter, compression = 'none'): Letter {
   const { key, value, headers } = letter
   if (headers.length > maxHeaders) return withoutContent(letter, 'the letter would have more than 10,000 headers')
   if (compression !== 'none') return letter
-  const builder = new RecordBatchBuilder(0)
-  const pairs = headerPairs(headers).map(([name, text]) => ({ key: encodeUtf8(name), value: bytesOrNull(text, name) }))
-  const sizeBytes = builder.sizeWith(bytesOrNull(key ?? null, 'key'), bytesOrNull(value, 'value'), pairs)
+  // A batch of one record needs less than 100 bytes besides, and a header up to 8.
+  let sizeBytes = 100 + sizeOf(key) + sizeOf(value)
+  for (const header of headers) {
+    const [name, text] = 'key' in header ? [header.key, header.value] : header
+    sizeBytes += 8 + sizeOf(name) + sizeOf(text)
+  }
   return sizeBytes <= maxLetterBytes ? letter : withoutContent(letter, `the letter would have ${sizeBytes} bytes`)
 }
+
+const sizeOf = (field: ProducerRecord['key']): number =>
+  (typeof field === 'string' ? encodeUtf8(field) : field)?.length ?? 0
 
 /** Returns the record to send to the dead-letter topic so that the group that failed gets it again. */
 export function redriven({ topic, key, value, headers }: ConsumedRecord, group: string): ProducerRecord {
