@@ -2,6 +2,8 @@
  * `streambus queue` against a real broker in this process.
  * Runs on: the test process, with commands as processes of their own.
  */
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { expect } from 'chai'
 import { QueueFixture, untilCounts } from '../support/queue-fixture.js'
 import { runCli } from '../support/run-cli.js'
@@ -38,6 +40,7 @@ describe('queues on the command line', () => {
     expect(stdout).to.equal('0:0\n0:1\n')
     expect(stderr).to.contain('added 1 job without valid JSON, beginning with job 2; each line is one job\n')
     expect((await run('queue add pretty {to:ann}')).stderr).to.contain('added 1 job without valid JSON\n')
+    expect((await run('queue add pretty', Buffer.from('Zoë\n', 'latin1'))).stderr).to.contain('without valid UTF-8')
     expect((await run('queue add pretty', 'a.png\nb.png\n')).stderr).to.equal('')
   })
 
@@ -65,6 +68,15 @@ describe('queues on the command line', () => {
     await run([...'queue work ids -n 2 -- sh -c'.split(' '), '[ $(cat) = 1 ] || exit 65'])
     await untilCounts(fixture.client.queue('ids'), { dead: 1 })
     expect((await run('dead-letters show ids.dead 0:1')).stderr).to.contain('0:1 has its letter at 0:0')
+  })
+
+  it("stops, and costs no attempt, if a script can't be started", async () => {
+    writeFileSync(join(fixture.folder, 'crlf.sh'), '#!/bin/sh\r\ntrue\r\n', { mode: 0o755 })
+    await run('queue add unstarted 1')
+    const { stderr, exitCode } = await run('queue work unstarted -- ./crlf.sh')
+    expect(stderr).to.contain(`"./crlf.sh" can't be started: ENOENT`).and.contain('CRLF')
+    expect(exitCode).not.to.equal(0)
+    expect((await fixture.take(fixture.client.queue('unstarted')))[0]).to.include({ attempt: 1 })
   })
 
   it('ends a command at its time limit', async () => {

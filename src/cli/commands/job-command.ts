@@ -6,6 +6,7 @@ import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import type { Socket } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { durationText } from '#core/base/text/quantities.js'
 import { interrupted } from '#src/client/queues/job-runner.js'
 
@@ -31,6 +32,8 @@ export interface CommandRun {
 export class JobCommands {
   /** Set when a signal has asked the worker to stop. */
   isStopping = false
+  /** Set if the command can't be started, which would use up the attempts of every job. */
+  failure: StreamBusError | undefined
   private readonly command: readonly string[]
   private readonly timeLimitMs: number
   private readonly groups = new Set<number>()
@@ -95,7 +98,11 @@ export class JobCommands {
         return child
       }
       const [error] = (await once(child, 'error')) as [NodeJS.ErrnoException]
-      if (this.groups.size === 0 || !['EMFILE', 'ENFILE', 'EAGAIN'].includes(error.code!)) throw error
+      if (this.groups.size === 0 || !['EMFILE', 'ENFILE', 'EAGAIN'].includes(error.code!)) {
+        const remedy = 'Check the path, the permissions, and the #! line of a script, which must not end with CRLF.'
+        this.failure ??= new StreamBusError('USAGE', `"${program}" can't be started: ${error.code}`, { remedy })
+        throw interrupted
+      }
       await sleep(10 * lookMs, undefined, { signal })
     }
   }

@@ -2,6 +2,7 @@
  * `queue add`.
  * Runs on: main. Touches: the client, stdin, stdout.
  */
+import { isUtf8 } from 'node:buffer'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { jsonText } from '#core/base/text/safe-text.js'
 import { bytes, type Client, type Codec, nullable, type Queue } from '#src/client/index.js'
@@ -38,10 +39,12 @@ class JsonWatch {
   private count = 0
   private badCount = 0
   private firstBad = 0
+  private notUtf8Count = 0
 
   see(value: Value): void {
     const text = textOf(value)
     this.count++
+    if (value instanceof Uint8Array && !isUtf8(value)) this.notUtf8Count++
     this.looksLikeJson ||= /^\s*[[{]/.test(text)
     try {
       JSON.parse(text)
@@ -51,6 +54,11 @@ class JsonWatch {
   }
 
   report(invocation: Invocation): void {
+    if (this.notUtf8Count > 0)
+      notice(
+        invocation,
+        `added ${countOf(this.notUtf8Count, 'job')} without valid UTF-8; for text, name its --encoding`,
+      )
     if (!this.looksLikeJson || this.badCount === 0) return
     const which = this.count === 1 ? '' : `, beginning with job ${this.firstBad}; each line is one job`
     notice(invocation, `added ${countOf(this.badCount, 'job')} without valid JSON${which}`)

@@ -52,7 +52,10 @@ export async function workOnJobs(
     const key = (job.record.keyText() ?? '').replaceAll('\0', '\ufffd').slice(0, 10_000)
     const env = { ...process.env, JOB_ID: job.id, JOB_KEY: key, JOB_ATTEMPT: String(attempt) }
     runningCount++
-    return commands.run({ input: job.value ?? '', env, signal }).finally(() => runningCount--)
+    return commands.run({ input: job.value ?? '', env, signal }).finally(() => {
+      runningCount--
+      if (commands.failure !== undefined) ending.abort()
+    })
   }
   const onError = (error: unknown, job: { readonly id: string; readonly attempt: number }): void =>
     notice(invocation, visibleInLine(`attempt ${job.attempt} of job ${job.id} failed: ${(error as Error).message}`))
@@ -74,6 +77,7 @@ export async function workOnJobs(
     stopListening()
     commands.close()
   })
+  if (commands.failure !== undefined) throw commands.failure
 }
 
 /** A mistyped command would use up the attempts of every job. */

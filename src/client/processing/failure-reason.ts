@@ -23,14 +23,18 @@ export function reasonOf(thrown: unknown): string {
 function textOf(thrown: unknown, depth: number): string {
   if (typeof thrown !== 'object' || thrown === null) return String(thrown)
   if (StreamBusError.is(thrown) && depth === 0) return `${thrown.name}: ${thrown.message}`
-  const { name, message, code, status, statusCode, statusText, cause, errors } = thrown as Record<string, unknown>
+  const { name, message, code, status, statusCode, statusText, response, cause, errors } = thrown as Record<
+    string,
+    unknown
+  >
   const words = (...values: unknown[]): string[] =>
     values.filter((value) => value !== '' && (typeof value === 'string' || typeof value === 'number')).map(String)
   const inner = [cause ?? [], Array.isArray(errors) ? errors.slice(0, 3) : []].flat()
   const causes = depth < maxDepth ? inner.map((one) => textOf(one, depth + 1)) : []
   const head = words(depth > 0 && message ? '' : name, message).join(': ')
   const details: string[] = []
-  for (const detail of [...causes, ...words(code, status, statusCode, statusText)])
+  const answered = (response as { readonly status?: unknown } | null | undefined)?.status
+  for (const detail of [...causes, ...words(code, status, statusCode, statusText, answered)])
     if (![head, ...details].some((said) => said.includes(detail))) details.push(detail)
   if (head !== '') return details.length === 0 ? head : `${head} (${details.join(', ')})`
   const own = 'toString' in thrown && !Array.isArray(thrown) ? String(thrown as Error) : '[object '

@@ -20,7 +20,7 @@ const maxRetryAfterMs = 86_400_000
 export const maxPerRequest = 1000
 
 /** `queue work` throws this for a job that goes back without losing an attempt. */
-export const interrupted = new Error('the signal that stops the worker has ended the command')
+export const interrupted = new Error('the worker stops, and the job is not to blame')
 
 interface AttemptOwner {
   timedOut(attempt: Attempt): void

@@ -45,6 +45,10 @@ export function workPlanOf(connection: Connection, options: WorkOptions): WorkPl
   if (retry !== false) connection.checkOptions('retry', retry, { attempts: 1, backoff: 1 })
   const { attempts, backoff } = retry === false ? { attempts: 1, backoff: undefined } : retry
   if (orderBy !== undefined && orderBy !== 'key' && orderBy !== 'none') throw usage('orderBy', orderBy, 'key or none')
+  const { signal, endOnSignal = true } = options
+  if (onError !== undefined && typeof onError !== 'function') throw usage('onError', onError, 'a function')
+  if (typeof endOnSignal !== 'boolean') throw usage('endOnSignal', endOnSignal, 'true or false')
+  if (signal !== undefined && typeof signal?.aborted !== 'boolean') throw usage('signal', signal, 'an AbortSignal')
   if (attempts !== undefined) checkWhole('retry.attempts', attempts, 1000)
   if (backoff !== undefined && (typeof backoff !== 'string' || backoff === '')) {
     throw usage('retry.backoff', backoff, "text such as '5s' or '1s..1m'")

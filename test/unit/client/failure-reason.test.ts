@@ -28,6 +28,7 @@ describe('the reason of a failure', () => {
       'TypeError: fetch failed (connect ECONNREFUSED x)',
     ],
     ['a status', Object.assign(new Error('refused'), { status: 429 }), 'Error: refused (429)'],
+    ['the status of its response', Object.assign(new Error('no'), { response: { status: 402 } }), 'Error: no (402)'],
     ['a response', new Response('', { status: 503, statusText: 'Busy' }), 'Response 503 Busy'],
     ['a message in a circle', { message: 'quota used up', circle }, 'quota used up'],
     ['only a circle', circle, '{"left":"0","self":"..."}'],
