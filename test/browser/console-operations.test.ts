@@ -241,7 +241,8 @@ describe('the console of a cluster in operation', () => {
     }
     await room.press('Enter', 'Enter')
     await look('restore-plan')
-    await button('Restore').last().click()
+    expect((await client.admin().listTopics()).map(({ name }) => name)).not.to.include('orders')
+    await room.page.click('dialog [type=submit]')
     await room.see('The restore is done')
     await room.see('It has restored orders.')
     await deleted.waitFor({ state: 'detached' })
