@@ -13,7 +13,7 @@ export class HandlerCalls implements Run, Caller {
   readonly whenEnded: Promise<void>
   private readonly consumer: RunConsumer
   private readonly cancelling = new AbortController()
-  readonly cancelled = this.cancelling.signal
+  readonly cancelled: AbortSignal = this.cancelling.signal
 
   constructor(consumer: RunConsumer) {
     this.consumer = consumer
