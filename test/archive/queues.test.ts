@@ -8,6 +8,7 @@ import { gunzipSync } from 'node:zlib'
 import { expect } from 'chai'
 import { queueLimits } from '#core/base/config/queue-limits.js'
 import { connect } from '#src/client/index.js'
+import { pendingDeadLetters } from '#src/client/processing/dead-letter-reader.js'
 import type { WorkOptions } from '#src/client/queue-types.js'
 import { type ArchivedBroker, ArchiveStage, failureOf } from '../support/archive-fixture.js'
 import { until } from '../support/until.js'
@@ -87,6 +88,35 @@ describe('queues in the archive', () => {
       file.startsWith('.') ? [] : readFileSync(`${archiveOf(name)}/objects/${file}`)[4],
     )
   after(() => stage.close())
+
+  it('get a new letter for a job that was sent back between the cut of the queue and that of its letters', async () => {
+    const old = await stage.start('between')
+    const mails = old.client.queue<string>('mails')
+    const failAll = async (dead: number) => {
+      const working = mails.work({ ...quiet, retry: false }, () => Promise.reject(new Error('no')))
+      await until(async () => (await countsOf(old)).dead === dead)
+      await Promise.all([mails.close(), working])
+    }
+    await mails.add('mended')
+    await failAll(1)
+    await mails.redrive()
+    await work(old, 1)
+    await mails.add('in between')
+    await failAll(2)
+    // A mark that the queue knows nothing of is what such a point has.
+    const [letter] = await Array.fromAsync(pendingDeadLetters(old.client, 'mails.dead'), (one) => one.record.copy())
+    const headers = [...letter!.headers, { key: 'dead-letter-again', value: 'mails' }]
+    await old.client.producer().send({ topic: 'mails.dead', value: null, headers, timestampMs: Date.now() + 600_000 })
+    expect(await mails.redrive()).to.include({ sent: 0 })
+    await old.point()
+    await old.close()
+
+    const next = await stage.start('after', { archiveUrl: archiveOf('between') })
+    await takeOver(next)
+    await until(async () => (await countsOf(next)).dead === 3)
+    expect(await next.client.queue('mails').redrive()).to.deep.equal({ sent: 1, missing: 0 })
+    expect(await work(next, 1)).to.deep.equal(['in between 1'])
+  })
 
   it('come back in a new cluster across its leap, from a point that older releases refuse', async () => {
     const old = await stage.start('old')

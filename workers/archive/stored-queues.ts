@@ -13,15 +13,18 @@ import { restoreMessages } from '#core/coordinators/share/restore-requests.js'
 import { fromLogStart } from '#core/coordinators/share/share-group.js'
 import { type StoredQueue, StoredQueues } from '#core/coordinators/share/share-records.js'
 import { RecordReader } from '#core/storage/log/record-batch.js'
+import type { LetterFacts } from '#core/wire/protocol/dead-letter-headers.js'
 import { committedPieces } from './committed-batches.js'
 import type { FillTarget } from './filler.js'
 import { coordinatorOf, restoredOffset, unlessNameIsTaken } from './group-offsets.js'
 import type { ArchiveHost } from './host.js'
+import { marksSince, runsForMarks } from './lost-redrives.js'
 import type { Objects } from './objects.js'
 import { eachOf } from './tasks.js'
 
 /** Roughly the size of one request's runs, which the coordinator stores in one batch. */
 const partBytes = 64 * 1024
+const letterTopicSetting = 'errors.deadletterqueue.topic.name'
 
 export class QueueRestore {
   private readonly host: ArchiveHost
@@ -40,7 +43,7 @@ export class QueueRestore {
   async restore(targets: readonly FillTarget[], scope: 'topics' | 'all'): Promise<void> {
     const { host } = this
     const bySource = new Map(targets.map((target) => [target.sourceId, target]))
-    for await (const queues of this.storedQueues()) {
+    for await (const { queues, lastMs } of this.storedQueues()) {
       const wanted = [...queues].flatMap(([group, queue]) => {
         const sourceIds = new Set(Array.from(queue.windows.values(), ({ topicId }) => topicId))
         const own = [...sourceIds].flatMap((topicId) => bySource.get(topicId) ?? [])
@@ -50,9 +53,10 @@ export class QueueRestore {
         await host.createGroupsTopic()
         await host.change({ type: 'useQueues', version: 1 })
       }
-      await eachOf(wanted, 8, ({ group, queue, own }) =>
-        unlessNameIsTaken(host, `queue ${group}`, this.restoreOne(group, queue, own)),
-      )
+      await eachOf(wanted, 8, async ({ group, queue, own }) => {
+        const marks = await this.lateMarks(group, queue, targets, lastMs)
+        await unlessNameIsTaken(host, `queue ${group}`, this.restoreOne(group, queue, own, marks))
+      })
     }
   }
 
@@ -61,7 +65,7 @@ export class QueueRestore {
     const { host, revision } = this
     if (!hasQueues(host.image())) return
     const kept = new Set<string>()
-    for await (const queues of this.storedQueues()) {
+    for await (const { queues } of this.storedQueues()) {
       for (const [group, { facts }] of queues) if (facts?.exists === true) kept.add(group)
     }
     const { api, request, response } = restoreMessages.names
@@ -76,35 +80,56 @@ export class QueueRestore {
     })
   }
 
-  /** Yields those of one coordinator at a time, which bounds the memory. */
-  private async *storedQueues(): AsyncGenerator<ReadonlyMap<string, StoredQueue>> {
+  /** Yields those of one coordinator at a time, which bounds the memory, with the time of its last record. */
+  private async *storedQueues(): AsyncGenerator<{ queues: ReadonlyMap<string, StoredQueue>; lastMs: number }> {
     const reader = new RecordReader()
     for (const entry of [...this.catalog.topics.values()].find((topic) => topic.hasQueues)?.partitions ?? []) {
       const stored = new StoredQueues()
+      let lastMs = 0
       for await (const { batches } of committedPieces(this.objects, entry, entry.start, entry.end)) {
         for (const batch of batches) {
+          // A client's transaction brings its own clock.
+          if (!batch.isTransactional) lastMs = batch.maxTimestamp
           for (reader.over(batch); reader.next();) if (reader.keyStart >= 0) stored.load(reader.key!, reader.value)
         }
       }
-      yield stored.queues
+      yield { queues: stored.queues, lastMs }
     }
   }
 
-  private async restoreOne(group: string, queue: StoredQueue, targets: readonly FillTarget[]): Promise<void> {
+  /** A dead-letter topic that isn't restored has seen what happened after the point, so its marks stand. */
+  private async lateMarks(group: string, { facts }: StoredQueue, targets: readonly FillTarget[], sinceMs: number) {
+    const name = facts!.entries[letterTopicSetting]
+    const topic = targets.map(({ sourceId }) => this.catalog.topics.get(sourceId)!).find((one) => one.name === name)
+    const marks: LetterFacts[][] = []
+    for (const entry of topic?.partitions ?? []) marks.push(await marksSince(this.objects, entry, group, sinceMs))
+    return marks.flat()
+  }
+
+  private async restoreOne(
+    group: string,
+    queue: StoredQueue,
+    targets: readonly FillTarget[],
+    marks: readonly LetterFacts[],
+  ): Promise<void> {
     const { revision } = this
     const facts = { ...queue.facts!, letterSources: queue.facts!.letterSources.withoutVersions() }
     const topicIds = targets.map(({ topicId }) => topicId)
     await this.send(restoreMessages.queue, { revision, group, facts, totals: queue.totals, topicIds })
     for (const { topicId, sourceId, ends } of targets) {
-      await eachOf(this.catalog.topics.get(sourceId)!.partitions.entries(), 4, async ([partition, entry]) => {
+      const { name, partitions } = this.catalog.topics.get(sourceId)!
+      await eachOf(partitions.entries(), 4, async ([partition, entry]) => {
         const stored = queue.windows.get(`${sourceId}/${partition}`)
         // The queue had yet to learn of a new partition, or has reached its limit of partitions.
         if (stored === undefined && queue.windows.size >= queueLimits.partitions) return
         const known = stored?.cursors ?? { ...cursorsAt(-1, 0), beginOffset: fromLogStart }
+        const open = restoredRuns(stored?.runs.values() ?? [], entry)
+        const own = marks.filter((mark) => mark.topic === name && mark.partition === partition)
+        const failed = runsForMarks(own, open, known, entry)
         const cursors = await this.restoredCursors(known, entry, ends![partition]!)
         // The coordinator knows the partition's id.
         const window = { topicId, partition, partitionId: -1, kind: 'changed', cursors } as const
-        for (const [part, runs] of inParts(restoredRuns(stored?.runs.values() ?? [], entry)).entries()) {
+        for (const [part, runs] of inParts([...open, ...failed]).entries()) {
           await this.send(restoreMessages.window, { revision, group, part, window: { ...window, runs } })
         }
       })
