@@ -27,8 +27,8 @@ export interface RecordsOptions {
 const catchUpMs = 500
 /** Scattered jobs get a small read each. Dense ones read ahead, also for the next take. */
 const ReadBytes = { scattered: 4096, dense: 512 * 1024 } as const
-/** Jobs are dense if they follow each other, or if this many lie within so many offsets. Fewer do that by chance. */
-const cluster = { ranges: 8, offsets: 400 } as const
+/** Jobs are dense if they follow each other, or if this many lie within so many bytes. Fewer do that by chance. */
+const cluster = { ranges: 8, bytes: ReadBytes.dense / 2 } as const
 /** Scattered jobs are read this many at a time, as long as their batches are small. */
 const wave = { reads: 48, maxPieceBytes: 128 * 1024 } as const
 
@@ -45,6 +45,8 @@ export class TakenRecords {
   private offset: number
   /** The first range that no wave has read. */
   private waveEnd = 0
+  /** As in the last batch. Before the first, it is a guess. */
+  private bytesPerOffset = 640
 
   /** The ranges must ascend. */
   constructor(options: RecordsOptions, ranges: readonly LockedRange[]) {
@@ -69,6 +71,7 @@ export class TakenRecords {
           const batch = piece.batches[at]!
           const { view } = batch
           if (view.lastOffset < this.offset) continue
+          this.bytesPerOffset = view.sizeBytes / (view.lastOffsetDelta + 1)
           if (view.isControl || view.recordCount === 0) this.pass(view.lastOffset + 1, 'gone')
           else this.pass(view.baseOffset, 'gone')
           if (this.isOver || view.lastOffset < this.offset || this.takeWhole(batch)) continue
@@ -93,7 +96,8 @@ export class TakenRecords {
   private isDense(index: number): boolean {
     const { offset, count } = this.ranges[index]!
     if (count > 1 || this.ranges[index + 1]?.offset === offset + 1) return true
-    return (this.ranges[index + cluster.ranges - 1]?.offset ?? Number.POSITIVE_INFINITY) < offset + cluster.offsets
+    const lastOffset = this.ranges[index + cluster.ranges - 1]?.offset ?? Number.POSITIVE_INFINITY
+    return (lastOffset - offset) * this.bytesPerOffset < cluster.bytes
   }
 
   private readOptions(kind: keyof typeof ReadBytes): ReadOptions {

@@ -12,7 +12,7 @@ import { orAborted } from '../waiter.js'
 import { withQueues } from './queue-calls.js'
 
 /** A due job is read with its batch, long after its neighbours. */
-const delayedBatchBytes = 16 * 1024
+const delayedBatchBytes = 4096
 /** Someone may have deleted the queue, or created its topic again. Only the broker knows. */
 const askAgainMs = 5000
 const maxKnownQueues = 1000
