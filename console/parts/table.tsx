@@ -125,7 +125,9 @@ export function List({ label, look, head, above, count, keyOf, row, rowProps, li
   const height = rowHeight()
   const sight = useSignal({ first: 0, end: 40 })
   const measure = () => {
-    const { scrollTop, clientHeight } = body.current!
+    // A scroll event can arrive after the page has changed.
+    if (body.current === null) return
+    const { scrollTop, clientHeight } = body.current
     const first = Math.max(0, Math.floor(scrollTop / height) - rowsBeyondSight)
     const end = Math.ceil((scrollTop + clientHeight) / height) + rowsBeyondSight
     if (first !== sight.peek().first || end !== sight.peek().end) sight.value = { first, end }

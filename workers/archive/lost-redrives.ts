@@ -23,7 +23,8 @@ export async function marksSince(
   sinceMs: number,
 ): Promise<LetterFacts[]> {
   const isNew = ({ maxTimeMs }: Row): boolean => maxTimeMs >= sinceMs
-  const first = (await Array.fromAsync(objects.chunks(entry, entry.start, isNew)))[0] ?? entry.tail.find(isNew)
+  const chunk = await objects.chunks(entry, entry.start, isNew).next()
+  const first = chunk.done === true ? entry.tail.find(isNew) : chunk.value
   if (first === undefined) return []
   const marks: LetterFacts[] = []
   const reader = new RecordReader()
