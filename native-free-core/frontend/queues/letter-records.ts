@@ -3,7 +3,7 @@
  * Runs on: main. Touches: nothing.
  */
 import { encodeUtf8 } from '#core/base/bytes/utf8.js'
-import { topicConfigOf } from '#core/base/config/topic-config.js'
+import { isCompacted } from '#core/base/config/topic-config.js'
 import type { TopicImage } from '#core/cluster/metadata/metadata-image.js'
 import { partitionForKey } from '#core/storage/log/murmur2.js'
 import type { RecordReader } from '#core/storage/log/record-batch.js'
@@ -47,7 +47,7 @@ export function copyOf({ key, value, headers }: RecordReader, isDropped: (header
 
 /** A record of headers alone. In a compacted topic it needs a key that nothing else has, and must be no tombstone. */
 export function bareRecord({ topic, partition }: Place, texts: Texts): Draft {
-  if (!topicConfigOf(topic.configs).isCompacted) return withHeaders(emptyRecord, texts)
+  if (!isCompacted(topic.configs)) return withHeaders(emptyRecord, texts)
   const name = texts.map(([, value]) => value.slice(0, 249)).join(' ')
   for (let count = 0; ; count++) {
     const key = encodeUtf8(`${name} ${count}`)

@@ -211,8 +211,8 @@ export class DeadLetterCauses {
 
 /** The letters of a request stay in memory until it is answered. */
 const bytesPerRequest = 16 << 20
-/** The broker reads the marks that the client hasn't, so the client reads on after this many requests. */
-const requestsPerReading = 5
+/** The broker reads the marks that the client hasn't, so the client reads on after this many letters. */
+const lettersPerReading = 200
 const sendBackCall = call(Api.SendBack, writeSendBackRequest, readSendBackResponse)
 
 export interface SendBackOptions extends DeadLetterQuery {
@@ -240,10 +240,11 @@ export async function sendBack(
   const { pace, onDone, onMissing, isEnough, signal, toTopic = false } = options
   const marks = new Marks(client, topic)
   const page: DeadLetter[] = []
-  let [sizeBytes, requestCount, refusedCount, problem] = [0, 0, 0, '']
+  let [sizeBytes, unreadCount, refusedCount, problem] = [0, 0, 0, '']
   const send = async (): Promise<void> => {
     if (page.length === 0) return
-    if (++requestCount % requestsPerReading === 0) await marks.readOn(signal)
+    if (unreadCount >= lettersPerReading) await marks.readOn(signal).then(() => (unreadCount = 0))
+    unreadCount += page.length
     const letters = page.splice(0).filter((letter) => !marks.cover(letter))
     sizeBytes = 0
     if (letters.length === 0) return
