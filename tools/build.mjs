@@ -277,6 +277,17 @@ const sharedNames = [
   'placementVersion hasUnsafeBatches isInterrupted lacksWitness probeSucceeded isUntilEnd aliveAtMs hasHeard',
   'closeUnlessNeededSince witnessAnswered needsWitness closeIfOpenedBefore outOfRange partitionLeaderEpoch',
   'lastOffsetDelta isExhausted loadUnpacker produceBytes atEndOfTurn startTimer lookUp topicNames',
+  'isRepeatable callCount whenEnded reconnected leaveCommitsToTransactions waitingSinceMs startPoints isTaken',
+  'settleOpened removeUser advertisedUrls isSilent isPinging homeView isSending setMayEnd isReleased mayAskAtMs',
+  'endInquiry withProcessSpans isRefused closerCount putBack giveOut isProbing openAnother soundSpares mayDiscover',
+  'endIfUnused callTimes probeAtMs isRenewable renewAtMs untilClosed roundTrips probeBegan notReached newCarrier',
+  'othersThan tryTake prepareToPack isInTurn requireTopics reportHanging storeAll storeAt mayHaveOthers newScope',
+  'readAgain needsRecords isAccused isSubscribed takeFrame packerRemedy whenReady setInHand committer endsOnSignal',
+  'withSendSpan skipHeaders runOpen serverCount failInDoubt shareSpares commitAhead renewDuring alsoRead timedOut',
+  'usedAtMs allFates whenDone dataAtMs endsAtMs corruptEnd earlyError reserveU32 getWith setSilent',
+  'directUrl spareUrls isAdded longestMs pieceOf startHeartbeats storeSome checkOptions deliveryCount idleProducers',
+  'isWanted messageCount onStopSignal',
+  'subscription memberEpoch isSecure checkCallOptions rebalanceTimeoutMs',
 ].flatMap((line) => line.split(' '))
 const shortNames = {
   mangleProps: new RegExp(`${markedName.source}|^(${sharedNames.join('|')})$`),
@@ -332,12 +343,24 @@ const bundleableClient = {
   },
 }
 
+/**
+ * Node.js has a heartbeat thread of its own, so its client needs no copy of the one for pages.
+ * @type {import('esbuild').Plugin}
+ */
+const withoutPagesThread = {
+  name: 'without-pages-thread',
+  setup(setup) {
+    const contents = 'export let browserHeartbeats'
+    setup.onLoad({ filter: /processing.thread-source\.generated\.ts$/ }, () => ({ contents }))
+  },
+}
+
 /** The client alone, for the package `streambus-client`. */
 const clientBundles = {
   node: {
     entryPoints: { 'client/index': 'src/client/index.ts' },
     packages: 'external',
-    plugins: [inlinedTables, eagerParts(Object.keys(laterParts), (source) => source), ownWs],
+    plugins: [inlinedTables, withoutPagesThread, eagerParts(Object.keys(laterParts), (source) => source), ownWs],
     minifySyntax: true,
   },
   ws: {

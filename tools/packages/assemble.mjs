@@ -10,7 +10,7 @@ import { emitDeclarations, rollUp } from './declarations.mjs'
 import { packages } from './package-list.mjs'
 
 /** These files lose their white space and the names of local variables, a third of their size. */
-const compacted = ['index.js', 'browser.js', 'flow.js', 'schemas.js', 'ws.js']
+const compacted = ['index.js', 'flow.js', 'schemas.js', 'ws.js']
 /** esbuild renames nothing in a scope that has a direct eval. So functions and classes keep their names in traces. */
 const namesStay = 'eval("");'
 
@@ -25,7 +25,10 @@ export async function assemblePackages() {
   copyClient()
   for (const { path, text } of await assembledDeclarations()) {
     mkdirSync(dirname(join(root, path)), { recursive: true })
-    writeFileSync(join(root, path), text)
+    writeFileSync(
+      join(root, path),
+      text.replace(/^(?: {4})+/gm, (indent) => ' '.repeat(indent.length / 2)),
+    )
   }
 }
 
@@ -78,7 +81,10 @@ function copyClient() {
   mkdirSync(join(folder, 'dist'), { recursive: true })
   for (const name of readdirSync(from).filter((file) => file.endsWith('.js'))) {
     const code = withoutDocComments(withoutMap(readFileSync(join(from, name), 'utf8')))
-    writeFileSync(join(folder, 'dist', name), compacted.includes(name) ? compact(code) : code)
+    // Pages download browser.js, so it is minified like the parts that it loads.
+    const small =
+      name === 'browser.js' ? transformSync(code, { minify: true, format: 'esm', target: 'es2022' }).code : code
+    writeFileSync(join(folder, 'dist', name), compacted.includes(name) ? compact(code) : small)
   }
   copyFileSync(join(root, 'LICENSE'), join(folder, 'LICENSE'))
 }

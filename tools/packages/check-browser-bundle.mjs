@@ -59,9 +59,11 @@ export async function checkBrowserBundle(project, server) {
     'letters',
     'processing',
     'queues',
+    'redrive',
     'streams',
     'tickets',
     'transactions',
+    'transform',
   ].map((part) => `node_modules/streambus-client/dist/${part}.js`)
   const wanted = ['client.mjs', ...parts]
   if (inputs.join() !== wanted.join()) throw new Error(`the bundle for browsers holds ${inputs.join(', ')}`)
