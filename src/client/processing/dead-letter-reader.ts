@@ -211,8 +211,8 @@ export class DeadLetterCauses {
 
 /** The letters of a request stay in memory until it is answered. */
 const bytesPerRequest = 16 << 20
-/** The broker reads the marks that the client hasn't, so the client reads on after this many letters. */
-const lettersPerReading = 200
+/** Each request makes the broker read the marks that the client hasn't. The client reads on once that sums to this. */
+const maxRereadMarks = 200
 const sendBackCall = call(Api.SendBack, writeSendBackRequest, readSendBackResponse)
 
 export interface SendBackOptions extends DeadLetterQuery {
@@ -240,10 +240,14 @@ export async function sendBack(
   const { pace, onDone, onMissing, isEnough, signal, toTopic = false } = options
   const marks = new Marks(client, topic)
   const page: DeadLetter[] = []
-  let [sizeBytes, unreadCount, refusedCount, problem] = [0, 0, 0, '']
+  let [sizeBytes, unreadCount, rereadCount, refusedCount, problem] = [0, 0, 0, 0, '']
   const send = async (): Promise<void> => {
     if (page.length === 0) return
-    if (unreadCount >= lettersPerReading) await marks.readOn(signal).then(() => (unreadCount = 0))
+    rereadCount += unreadCount
+    if (rereadCount >= maxRereadMarks) {
+      await marks.readOn(signal)
+      unreadCount = rereadCount = 0
+    }
     unreadCount += page.length
     const letters = page.splice(0).filter((letter) => !marks.cover(letter))
     sizeBytes = 0
