@@ -14,7 +14,7 @@ export const pagePaths = [
   'README.md',
   'docs/performance.md',
   'docs/internals/archive.md',
-  ...['bench', 'kubernetes', 'quotas', 'tracing'].map((page) => `docs/operating/${page}.md`),
+  ...['bench', 'quotas', 'tracing'].map((page) => `docs/operating/${page}.md`),
   ...['compaction', 'connect', 'filters', 'flow', 'grpc', 'keys', 'queues', 'schemas', 'streams'].map(
     (page) => `docs/using/${page}.md`,
   ),

@@ -166,7 +166,7 @@ export class StreamBus extends ServerSubject {
     return this.figures(request, await this.crashed.measureStart())
   }
 
-  /** The formula of docs/operating/operations.md, on top of what the broker takes that nobody has used yet. */
+  /** The formula of docs/reference/memory.md, on top of what the broker takes that nobody has used yet. */
   private moreShards(request: Request, shards: number): Promise<RunResult> {
     const shape = ['--partitions', 64, '--seconds', shardsSeconds, '--batch-bytes', 65_536, '--no-verify']
     const connections = 1

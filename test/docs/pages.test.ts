@@ -103,7 +103,7 @@ describe('pages', () => {
     if (blocks.length === 0) continue
     describe(journey.join(', '), function () {
       this.slow(10_000)
-      const needsArchive = /backups|tiered-storage/.test(journey[0]!)
+      const needsArchive = /operating\/(backups|restore|tiered-storage)/.test(journey[0]!)
       const settings = needsArchive ? { STREAMBUS_ARCHIVE_URL: 'archive', STREAMBUS_ARCHIVE_INTERVAL_MS: '1s' } : {}
       let room: PageRoom
 

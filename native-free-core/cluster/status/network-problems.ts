@@ -68,7 +68,7 @@ export function cutOffProblem(state: ClusterState, { brokers }: Minority): Clust
     remedy:
       `Ask one of those for the cluster's state. From here, broker ${id} ${words[fault].what}. ` +
       `${words[fault].remedy(addressOf(state, id))} If those machines are gone for good, see ` +
-      `docs/operating/operations.md.`,
+      `docs/operating/recovery.md.`,
   }
 }
 

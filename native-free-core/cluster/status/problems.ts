@@ -104,7 +104,7 @@ function* leaderProblems(state: ClusterState, { brokenLinks }: ProblemInputs): P
       `No majority in ${affected(stuck)}`,
       mayRecover
         ? `${first} what a recovery would lose: streambus cluster recover-set --dry-run`
-        : `${back} If a machine is gone for good, see "If a majority is lost" in docs/operating/operations.md.`,
+        : `${back} If a machine is gone for good, see "If a majority is lost" in docs/operating/recovery.md.`,
     )
   }
   const electing = leaderless.filter((set) => !stuck.includes(set))

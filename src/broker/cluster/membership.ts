@@ -252,6 +252,6 @@ export class Membership {
 
 /** The reason's last sentence is its remedy. */
 function banned(reason: string): StreamBusError {
-  const [, what = reason, remedy = 'See docs/operating/operations.md'] = /^(.*)\. (.*)$/.exec(reason) ?? []
+  const [, what = reason, remedy = 'See docs/operating/recovery.md'] = /^(.*)\. (.*)$/.exec(reason) ?? []
   return new StreamBusError('DATA_FOLDER_UNUSABLE', what, { remedy: `${remedy}.` })
 }
