@@ -12,8 +12,8 @@ export interface KnownBroker extends Pick<LeadersPush, 'brokers' | 'unreachable'
 }
 
 /**
- * A broker without a majority lists itself as unreachable. A 0.9 or 0.10 broker lists the healthy brokers instead, so
- * its reports about them are ignored.
+ * A broker without a majority lists itself as unreachable. Until it has noticed, it lists the healthy brokers instead,
+ * so its reports about them are ignored.
  */
 export function isCutOff({ brokerId, brokers, unreachable, isInSync }: KnownBroker): boolean {
   return unreachable.includes(brokerId) || (!isInSync && 2 * unreachable.length >= Math.max(1, brokers.length))

@@ -8,8 +8,8 @@
  *      ^  at connectAtMs        |               |                        |
  *      +------------------------+---------------+---- disconnected() ----+        close() from anywhere: closed
  *
- * If the broker refuses the token, requires one, or refuses the page's origin, disconnected() closes the session for
- * good. A token that worked before is replaced instead, if a new one is available.
+ * If the broker is too old, refuses the token, requires one, or refuses the page's origin, disconnected() closes the
+ * session for good. A token that worked before is replaced instead, if a new one is available.
  */
 import type { ByteReader } from '#core/base/bytes/byte-reader.js'
 import type { ByteWriter } from '#core/base/bytes/byte-writer.js'
@@ -18,8 +18,8 @@ import { assert } from '#core/base/errors/assert.js'
 import type { ErrorName } from '#core/base/errors/error-table.js'
 import { BatchRefusalError } from '#core/base/errors/batch-refusal-error.js'
 import { type ReasonFields, withReason } from '#core/base/errors/error-reasons.js'
-import { reasonInReleasedWords } from '#core/base/errors/released-words.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { isBeforeOldestRelease, oldestRelease } from '#core/version.js'
 import {
   Api,
   type DeliveryPush,
@@ -106,9 +106,9 @@ function interruptedBy(cause: StreamBusError): StreamBusError {
   return withReason(new StreamBusError('NETWORK_EXCEPTION', message, { cause }), cause)
 }
 
-/** `detail` is false if the broker is too old to send one. A reason of a later release equals none of ours. */
+/** `detail` is false before Hello has been answered. A reason of a later release equals none of ours. */
 function explained(error: StreamBusError, detail: ErrorDetail | false): StreamBusError {
-  return withReason(error, (detail as ReasonFields | false) || reasonInReleasedWords(error))
+  return detail ? withReason(error, detail as ReasonFields) : error
 }
 
 /** A frame is sent once it reaches this size, because packing more messages into it saves nothing. */
@@ -174,7 +174,13 @@ export class ClientSession {
   }
 
   private greeted(body: ByteReader): void {
-    this.hello = readHelloResponse(body)
+    const hello = readHelloResponse(body)
+    if (isBeforeOldestRelease(hello.brokerVersion)) {
+      throw new StreamBusError('UNSUPPORTED_VERSION', `the broker runs release ${hello.brokerVersion}`, {
+        remedy: `Upgrade it to ${oldestRelease} or later.`,
+      })
+    }
+    this.hello = hello
     if (!this.hasToken) this.becomeReady()
   }
 
@@ -184,14 +190,14 @@ export class ClientSession {
     this.clusterId = hello.clusterId
     this.state = 'ready'
     this.attemptCount = 0
-    this.nameCodecs(hello.protocolVersion)
+    this.nameCodecs()
     this.listener.ready(hello, isOtherCluster)
   }
 
   /** Must run before any request that could return records. */
-  private nameCodecs(version: number): void {
+  private nameCodecs(): void {
     const { codecs } = this.options
-    if (codecs === undefined || version < 2) return
+    if (codecs === undefined) return
     const ignored = { succeeded: () => {}, failed: () => {} }
     writeAcceptCodecsRequest(this.begin(Api.AcceptCodecs, ignored, this.lastReceivedAtMs), { codecs })
     this.end()

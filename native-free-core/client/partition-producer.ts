@@ -324,7 +324,7 @@ export class PartitionProducer {
     if (batch !== this.batches[0] || batch === this.mayHaveOvertaken) return
     if (this.hasGap && !this.isInDoubt) return
     if (batch.isInDoubt) {
-      // An older broker skips no gap. After a long time, the partition may have stored the batch and forgotten it.
+      // A broker of 0.26 skips no gap. After a long time, the partition may have stored the batch and forgotten it.
       if (batch.skipsGap || nowMs - batch.createdAtMs >= rememberedMs) return this.finish(batch, error)
       batch.skipsGap = true
       batch.bytes = undefined
@@ -354,7 +354,7 @@ export class PartitionProducer {
       const what = `${this.topic}-${this.partition}: ${message}`
       if (index < recordCount) errors.set(index, new StreamBusError(error.name, what))
     }
-    // A broker before release 0.20 names no record, so halves are tried. It wouldn't recognise a stored half.
+    // If the error names no record, halves are tried. The broker wouldn't recognise a stored half.
     if (errors.size === 0 && recordCount > 1 && !this.isInDoubt) return this.divide(batch)
     this.hasGap = true
     if (errors.size > 0) batch.takeOut(errors, this.pool)

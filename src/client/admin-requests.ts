@@ -28,7 +28,6 @@ import {
   writeDescribeTopicRequest,
   writeManageClusterRequest,
 } from '#core/wire/protocol/codecs.generated.js'
-import { partialProtocolVersion } from '#core/wire/protocol/protocol-version.js'
 import { missingOfTopic } from '#core/client/missing-partitions.js'
 import type { OptionNames } from './check-options.js'
 import type { Call, CallOptions, Connection } from './connection.js'
@@ -93,14 +92,12 @@ export class AdminRequests {
   }
 
   private create(topic: NewTopic, options: CallOptions): Promise<{ topicId: string }> {
-    const { name, partitions = 1 } = topic
+    // -1 lets the broker choose.
+    const { name, partitions = 1, replicationFactor = -1 } = topic
     checkPartitions(partitions)
     const configs = configEntriesOf(topic.configs)
-    const write: Call<unknown>['write'] = (writer) => {
-      // -1 lets the broker choose. Brokers that predate clustering refuse it.
-      const { replicationFactor = (this.connection.hello?.protocolVersion ?? 3) < 3 ? 1 : -1 } = topic
+    const write: Call<unknown>['write'] = (writer) =>
       writeCreateTopicRequest(writer, { name, partitions, replicationFactor, configs })
-    }
     const call = { api: Api.CreateTopic, write, read: readCreateTopicResponse, isRepeatable: false }
     return this.connection.request(call, options)
   }
@@ -119,17 +116,12 @@ export class AdminRequests {
   }
 
   async describeTopic(name: string, options: DescribeOptions): Promise<TopicDescription> {
-    const { connection } = this
-    connection.checkOptions('describeTopic()', options, { signal: 1, partial: 1 })
+    this.connection.checkOptions('describeTopic()', options, { signal: 1, partial: 1 })
     const { partial, signal } = options
     const answer = await this.forTopic(
       name,
       {
-        // Chosen for each attempt, because the connection may move to a broker that would close it at this message.
-        get api() {
-          const isKnown = connection.hello!.protocolVersion >= partialProtocolVersion
-          return partial && isKnown ? Api.PartialDescribeTopic : Api.DescribeTopic
-        },
+        api: partial ? Api.PartialDescribeTopic : Api.DescribeTopic,
         write: (writer) => writeDescribeTopicRequest(writer, { name }),
         read: readDescribeTopicResponse,
         isRepeatable: true,

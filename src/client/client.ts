@@ -138,7 +138,7 @@ export class Client {
     return this.connection.hello!.clusterId
   }
 
-  /** The broker's release, such as 0.5.0. */
+  /** The broker's release, such as 0.26.0. */
   get brokerVersion(): string {
     return this.connection.hello!.brokerVersion
   }

@@ -13,7 +13,7 @@ import {
   writeCountRecordsRequest,
   writeDescribeTopicRequest,
 } from '#core/wire/protocol/codecs.generated.js'
-import { countProtocolVersion, partialProtocolVersion } from '#core/wire/protocol/protocol-version.js'
+import { countProtocolVersion } from '#core/wire/protocol/protocol-version.js'
 import type { CountedRange, TopicCount } from './admin-types.js'
 import type { Call, Connection } from './connection.js'
 
@@ -23,18 +23,15 @@ export function countCall(connection: Connection, name: string, wanted?: readonl
     return { partition, fromOffset, endOffset }
   })
   // The message is chosen for each attempt, because the connection may move to another broker.
-  const knows = (version: number): boolean => connection.hello!.protocolVersion >= version
+  const canCount = (): boolean => connection.hello!.protocolVersion >= countProtocolVersion
   return {
     get api() {
-      if (knows(countProtocolVersion)) return Api.CountRecords
-      return knows(partialProtocolVersion) ? Api.PartialDescribeTopic : Api.DescribeTopic
+      return canCount() ? Api.CountRecords : Api.PartialDescribeTopic
     },
     write: (writer) =>
-      knows(countProtocolVersion)
-        ? writeCountRecordsRequest(writer, { name, ranges })
-        : writeDescribeTopicRequest(writer, { name }),
+      canCount() ? writeCountRecordsRequest(writer, { name, ranges }) : writeDescribeTopicRequest(writer, { name }),
     read(reader) {
-      const counts = knows(countProtocolVersion)
+      const counts = canCount()
         ? readCountRecordsResponse(reader).counts
         : offsetsIn(readDescribeTopicResponse(reader).partitions, ranges)
       const partitions = wanted?.length === 0 ? [] : counts

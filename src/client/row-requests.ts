@@ -10,7 +10,7 @@ import type * as documents from '#core/frontend/access/row-documents.js'
 import { Api, readDescribeRowsResponse, writeDescribeRowsRequest } from '#core/wire/protocol/codecs.generated.js'
 import type { Client } from './client.js'
 
-type Connected = Pick<Client, 'connection' | 'brokerVersion'>
+type Connected = Pick<Client, 'connection'>
 
 export function describePage<Table extends TableName>(
   client: Connected,
@@ -59,12 +59,7 @@ export function warningsIn({ warnings, unconfirmed }: documents.RowsChanged): st
 }
 
 /** Both messages have the same fields. */
-async function send<Answer>({ connection, brokerVersion }: Connected, api: number, document: object): Promise<Answer> {
-  // An older broker closes the connection, and the client would try again and again.
-  if (/^0\.(\d|1[0-5])\./.test(brokerVersion)) {
-    const what = `the broker has version ${brokerVersion}, and this command needs 0.16`
-    throw new StreamBusError('UNSUPPORTED_VERSION', what, { remedy: 'Upgrade the broker.' })
-  }
+async function send<Answer>({ connection }: Connected, api: number, document: object): Promise<Answer> {
   const write = (writer: ByteWriter): void => writeDescribeRowsRequest(writer, { json: JSON.stringify(document) })
   const call = { api, write, read: readDescribeRowsResponse, isRepeatable: api === Api.DescribeRows }
   try {

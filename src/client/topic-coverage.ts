@@ -13,7 +13,7 @@ export async function backupOf(client: Client, name: string): Promise<TopicCover
   const archive = status['archive'] as ArchiveStatus | undefined
   if (archive === undefined) return 'uptimeMs' in status ? 'off' : 'unknown'
   if (archive.region.role !== 'primary') return 'unknown'
-  // Without the right to ask, or with a broker of 0.18, the status of the last round has to do.
+  // Without the right to ask, the status of the last round has to do.
   return manageArchive(client, 'coverage', { topic: name }).catch(async () => {
     if ((await client.admin().describeTopic(name)).configs['backup.enable'] === 'false')
       return { gap: 'has backup.enable=false, so no backup has its newest records' }

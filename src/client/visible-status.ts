@@ -8,7 +8,6 @@ import type { Client } from './client.js'
 /** Resolves with an empty document if the caller may not see the status. */
 export async function visibleStatus(client: Client): Promise<Record<string, unknown>> {
   const call = { api: Api.DescribeSession, write: () => {}, read: readDescribeSessionResponse, isRepeatable: true }
-  // An old broker lacks this message.
-  const session = await client.connection.request(call, {}).catch(() => undefined)
-  return session?.seesBroker === false ? {} : client.admin().clusterStatus()
+  const { seesBroker } = await client.connection.request(call, {})
+  return seesBroker ? client.admin().clusterStatus() : {}
 }

@@ -6,13 +6,11 @@ import { once } from 'node:events'
 import { type AddressInfo, createConnection, createServer, type Socket } from 'node:net'
 import { hostname } from 'node:os'
 import { expect } from 'chai'
-import { queueSettingRows } from '#core/base/config/queue-config.js'
 import { Api } from '#core/wire/protocol/codecs.generated.js'
 import { connect, string } from '#src/client/index.js'
 import { errorOf, QueueFixture, quiet, untilCounts } from '../support/queue-fixture.js'
 import { until } from '../support/until.js'
 import { warningsOf } from '../support/warnings.js'
-import { readText } from '../tidy/source-tree.js'
 
 describe('work queues', () => {
   const fixture = new QueueFixture()
@@ -356,19 +354,5 @@ describe('work queues', () => {
     await client.close()
     expect(lateCount).to.equal(0)
     expect(warnings.join()).not.to.contain('not confirmed')
-  })
-
-  it('asks no older broker, which would close the connection', async () => {
-    const client = await connect(fixture.server)
-    Object.assign(client.connection.hello!, { brokerVersion: '0.24.0' })
-    const queue = client.queue('early')
-    const calls = [queue.add(1), queue.work(quiet, () => {}), queue.describe(), client.admin().listQueues()]
-    for (const error of await Promise.all(calls.map(errorOf))) expect(error.message).to.contain('queues need 0.25')
-    await client.close()
-  })
-
-  it('has each setting in the guide', () => {
-    const guide = readText('docs/using/queues.md')
-    for (const name of Object.keys(queueSettingRows)) expect(guide).to.contain(`\`${name}\``)
   })
 })

@@ -62,15 +62,13 @@ describe('a shared broker', () => {
     expect(warnings.join()).to.include('easy to guess')
   })
 
-  it("names the cause for an old broker, a password as a token, and the broker's own topic", async () => {
-    const [old, password, own] = await Promise.all(
+  it("names the cause for a password as a token, and for the broker's own topic", async () => {
+    const [password, own] = await Promise.all(
       [
-        describePage({ connection: shop.connection, brokerVersion: '0.15.0' }, { table: 'users' }),
         connect({ server: fixture.server, token: 'a password' }),
         fixture.root.admin().deleteTopic('__streambus_audit'),
       ].map((call) => call.catch((error) => error)),
     )
-    expect(old.message).to.include('needs 0.16')
     expect(password.message).to.include('SCRAM').and.not.include('characters')
     expect(commandLineRemedyOf(own, 'streambus')).to.equal(
       'Only the broker changes its own topics. Use a topic of your own.',

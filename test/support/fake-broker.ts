@@ -13,6 +13,7 @@ import type { MachineEvent } from '#core/coordinators/common/machine.js'
 import { errorTable } from '#core/base/errors/error-table.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { assignBatch, RecordBatchView, RecordReader } from '#core/storage/log/record-batch.js'
+import { releaseVersion } from '#core/version.js'
 import * as protocol from '#core/wire/protocol/codecs.generated.js'
 import { FrameWriter, MessageFlag, type MessageHeader, readFrame } from '#core/wire/protocol/frame.js'
 import { FakeCoordinator } from './fake-coordinator.js'
@@ -64,6 +65,7 @@ interface Session {
 
 export class FakeBroker {
   readonly topics = new Map<string, FakeTopic>()
+  release = releaseVersion
   clusterId = '0123456789abcdef0123456789abcdef'
   brokerId = 0
   /** What it has pushed last. Undefined: it is on its own. */
@@ -260,7 +262,8 @@ export class FakeBroker {
     this.requestCounts.set(api, (this.requestCounts.get(api) ?? 0) + 1)
     const fault = api === Api.Hello || api === Api.Authenticate || api === Api.Credit ? 'answer' : this.plan(api)
     if (fault === 'drop before') return session.socket.terminate()
-    if (api >= Api.JoinGroup && api <= Api.DeleteGroup && !StreamBusError.is(fault)) {
+    const isOfGroups = (api >= Api.JoinGroup && api <= Api.DeleteGroup) || api === Api.RewindOffsets
+    if (isOfGroups && !StreamBusError.is(fault)) {
       return this.coordinate(session, header, body, fault)
     }
     try {
@@ -312,6 +315,7 @@ export class FakeBroker {
       case Api.DeleteTopic:
         return this.deleteTopic(protocol.readDeleteTopicRequest(body).name)
       case Api.DescribeTopic:
+      case Api.PartialDescribeTopic:
         return this.describeTopic(protocol.readDescribeTopicRequest(body).name)
       case Api.InitProducerId:
         return (writer) =>
@@ -328,6 +332,11 @@ export class FakeBroker {
       case Api.Credit:
         this.credit(session, protocol.readCreditRequest(body))
         return undefined
+      case Api.DescribeSession: {
+        const lists = { roles: [], topics: [], features: [] }
+        const facts = { principal: 'p', isAdmin: true, seesBroker: true, connectionId: 0, brokerStartedMs: 0 }
+        return (writer) => protocol.writeDescribeSessionResponse(writer, { ...lists, ...facts })
+      }
       case Api.ClusterStatus:
         return (writer) => protocol.writeClusterStatusResponse(writer, { json: '{"brokers":[]}' })
       default:
@@ -346,7 +355,7 @@ export class FakeBroker {
     const { clusterId, maxInFlightBytes, maxFrameBytes, idleTimeoutMs } = this
     return {
       protocolVersion: 1,
-      brokerVersion: '0.0.0-fake',
+      brokerVersion: this.release,
       clusterId,
       brokerId: this.brokerId,
       maxFrameBytes,

@@ -5,7 +5,7 @@
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import * as codecs from '#core/wire/protocol/codecs.generated.js'
 import { protocolVersion } from '#core/wire/protocol/message-table.js'
-import { releaseVersion } from '#core/version.js'
+import { oldestProtocolVersion, releaseVersion } from '#core/version.js'
 import { integer, optional, text } from '../requests/json-rules.js'
 import { identityOf } from './authenticate.js'
 import type { Operation } from './operation.js'
@@ -26,9 +26,10 @@ export const hello: Operation<codecs.HelloRequest, codecs.HelloResponse> = {
   },
   run(services, caller, request) {
     services.admission.admit(caller, 'Hello')
-    if (request.protocolVersion < 1) {
-      const what = `protocol version is ${request.protocolVersion}; this broker speaks 1 to ${protocolVersion}`
-      throw new StreamBusError('UNSUPPORTED_VERSION', what)
+    if (request.protocolVersion < oldestProtocolVersion) {
+      const known = `${oldestProtocolVersion} to ${protocolVersion}`
+      const what = `protocol version is ${request.protocolVersion}; this broker speaks ${known}`
+      throw new StreamBusError('UNSUPPORTED_VERSION', what, { remedy: 'Upgrade the client.' })
     }
     caller.clientName = request.clientName.slice(0, 200)
     const { config, cluster } = services.context

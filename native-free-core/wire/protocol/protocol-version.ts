@@ -17,12 +17,6 @@ export const readerStateProtocolVersion = 7
 /** From this version on, a broker knows KeepDeadLetters. */
 export const keptLettersProtocolVersion = 7
 
-/** From this version on, a broker knows RewindOffsets. An older one closes the connection. */
-export const rewindProtocolVersion = 6
-
-/** From this version on, a broker knows PartialDescribeTopic. */
-export const partialProtocolVersion = 6
-
 /** From this version on, an error and a Failure go on with an ErrorDetail. */
 export const reasonProtocolVersion = 5
 

@@ -18,6 +18,7 @@ import {
   readFetchOffsetsResponse,
   readGroupHeartbeatResponse,
   readJoinGroupResponse,
+  readRewindOffsetsResponse,
   readSyncGroupResponse,
   type SyncGroupRequest,
   type SyncGroupResponse,
@@ -28,9 +29,7 @@ import {
   writeLeaveGroupRequest,
   writeSyncGroupRequest,
 } from '#core/wire/protocol/codecs.generated.js'
-import { rewindProtocolVersion } from '#core/wire/protocol/protocol-version.js'
 import { call } from '../call.js'
-import type { Call, Connection } from '../connection.js'
 
 export const joinGroup = call<JoinGroupRequest, JoinGroupResponse>(
   Api.JoinGroup,
@@ -58,18 +57,11 @@ export const advanceOffsets = call<CommitOffsetsRequest, CommitOffsetsResponse>(
   writeCommitOffsetsRequest,
   readCommitOffsetsResponse,
 )
-
-/** The message is chosen for each attempt, because the connection may have moved to a broker of an older release. */
-export function rewindOffsets(connection: Connection, request: CommitOffsetsRequest): Call<RewindOffsetsResponse> {
-  return {
-    ...commitOffsets(request),
-    get api() {
-      return connection.hello!.protocolVersion < rewindProtocolVersion ? Api.CommitOffsets : Api.RewindOffsets
-    },
-    read: (reader) => ({ ...readCommitOffsetsResponse(reader), memberEpoch: reader.remainingBytes && reader.i32() }),
-  }
-}
-
+export const rewindOffsets = call<CommitOffsetsRequest, RewindOffsetsResponse>(
+  Api.RewindOffsets,
+  writeCommitOffsetsRequest,
+  readRewindOffsetsResponse,
+)
 export const fetchOffsets = call<FetchOffsetsRequest, FetchOffsetsResponse>(
   Api.FetchOffsets,
   writeFetchOffsetsRequest,

@@ -225,7 +225,7 @@ export class GroupMember implements ConsumerDriver {
         const request = { ...this.committer, offsets }
         sentEpoch = request.memberEpoch
         // A frozen broker may forward this commit long after later commits have arrived through another broker.
-        if (direction === 'back') return rewindOffsets(connection, request)
+        if (direction === 'back') return rewindOffsets(request)
         return (connection.isInCluster ? advanceOffsets : commitOffsets)(request)
       }, this.gone.signal)
       connection.flush()

@@ -69,8 +69,6 @@ export interface RunOptions {
    * Default true. Node.js only.
    */
   readonly endOnSignal?: boolean | undefined
-  /** An older name for `concurrency`. */
-  readonly partitionConcurrency?: number | undefined
 }
 
 /** What `onError` of `run` decides. */
@@ -92,7 +90,6 @@ const runOptionNames: OptionNames<RunOptions> = {
   deadLetters: 1,
   onError: 1,
   endOnSignal: 1,
-  partitionConcurrency: 1,
 }
 const retryNames: OptionNames<RetryOptions> = { attempts: 1, backoff: 1 }
 const once: RetryPlan = { attempts: 1, backoff: { firstMs: 0, maxMs: 0 } }
@@ -138,13 +135,10 @@ export function checkDeadLetterTopic(deadLetters: string, { topic, topics }: Con
 }
 
 /** Throws USAGE. */
-export function concurrencyOf({ concurrency, partitionConcurrency }: RunOptions): number {
-  const [name, value] =
-    concurrency === undefined && partitionConcurrency !== undefined
-      ? ['partitionConcurrency', partitionConcurrency]
-      : ['concurrency', concurrency ?? 1]
+export function concurrencyOf({ concurrency }: RunOptions): number {
+  const value = concurrency ?? 1
   if (value >= 1) return value
-  throw new StreamBusError('USAGE', `${name} is ${value}; expected at least 1`)
+  throw new StreamBusError('USAGE', `concurrency is ${value}; expected at least 1`)
 }
 
 /** Throws USAGE. */

@@ -9,7 +9,6 @@ import type { Call } from '../connection.js'
 import type { Producer } from '../producer.js'
 import type { ProducerRecord } from '../producer-options.js'
 import { orAborted } from '../waiter.js'
-import { withQueues } from './queue-calls.js'
 
 /** A due job is read with its batch, long after its neighbours. */
 const delayedBatchBytes = 4096
@@ -85,7 +84,7 @@ export class JobSender {
 
   private open({ opener }: QueueToOpen, known: Known): Promise<void> {
     known.askedMs = Date.now()
-    return (known.opening ??= withQueues(this.client.connection)
+    return (known.opening ??= this.client.connection
       .request(opener)
       .then(({ maxDelayMs }) => void (known.maxDelayMs = maxDelayMs))
       .finally(() => (known.opening = undefined)))

@@ -2,7 +2,6 @@
  * The requests about queues. All are safe to repeat.
  * Runs on: main thread of clients, browsers. Touches: nothing.
  */
-import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import * as codecs from '#core/wire/protocol/codecs.generated.js'
 import type {
   JobExplanation,
@@ -45,14 +44,6 @@ const queuePage = call(
   documentIn<{ queues: QueueSummary[]; next: string }>(),
 )
 
-/** An older broker closes the connection at these requests, and the client would try again and again. */
-export function withQueues(connection: Connection): Connection {
-  const version = connection.hello?.brokerVersion ?? ''
-  if (!/^0\.(1?\d|2[0-4])\./.test(version)) return connection
-  const message = `the broker has version ${version}, and queues need 0.25`
-  throw new StreamBusError('UNSUPPORTED_VERSION', message, { remedy: 'Upgrade the broker.' })
-}
-
 export async function listQueues(
   connection: Connection,
   { prefix = '', ...options }: CallOptions & { readonly prefix?: string | undefined } = {},
@@ -60,7 +51,7 @@ export async function listQueues(
   const all: QueueSummary[] = []
   let after = ''
   do {
-    const { queues, next } = await withQueues(connection).request(queuePage({ prefix, after, limit: 0 }), options)
+    const { queues, next } = await connection.request(queuePage({ prefix, after, limit: 0 }), options)
     all.push(...queues)
     after = next
   } while (after !== '')

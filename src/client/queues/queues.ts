@@ -26,7 +26,7 @@ import { checkCloseOptions, finishCalls, forCaller, type Run } from '../runs.js'
 import type { HeaderPair } from '../text-bytes.js'
 import type { TypedTopic } from '../typed-topic.js'
 import { JobSender, type QueueToOpen } from './job-sender.js'
-import { configureQueue, describeQueue, explainJob, openQueue, resetQueue, withQueues } from './queue-calls.js'
+import { configureQueue, describeQueue, explainJob, openQueue, resetQueue } from './queue-calls.js'
 import { checkWhole, usage, workPlanOf } from './work-plan.js'
 import { Worker } from './worker.js'
 
@@ -67,7 +67,7 @@ export class OpenQueue<Value, Key> {
 
   open(): Promise<OpenedQueue> {
     const { connection, closers } = this.client
-    const opening = withQueues(connection).request(this.toOpen.opener)
+    const opening = connection.request(this.toOpen.opener)
     const close = (): Promise<unknown> => opening.catch(() => {})
     closers.add(close)
     return opening.finally(() => closers.delete(close))
@@ -108,7 +108,7 @@ export class OpenQueue<Value, Key> {
     const plan = workPlanOf(connection, options)
     const ending = new AbortController()
     let worker: Worker<Value, Key> | undefined
-    const requests = new RetryingRequests(withQueues(connection), ({ message }) =>
+    const requests = new RetryingRequests(connection, ({ message }) =>
       console.warn(`streambus: ${message}. Still trying.`),
     )
     const open = (signal: AbortSignal): Promise<void> =>
@@ -172,11 +172,11 @@ export class OpenQueue<Value, Key> {
     const [partition, offset] = /^(\d{1,9}):(\d{1,15})$/.exec(id)?.slice(1).map(Number) ?? []
     if (partition === undefined || offset === undefined)
       throw usage("the job's id", id, 'PARTITION:OFFSET, as add() returns it')
-    return withQueues(this.client.connection).request(explainJob({ ...this.name, partition, offset }), options)
+    return this.client.connection.request(explainJob({ ...this.name, partition, offset }), options)
   }
 
   describe(options: CallOptions | undefined): Promise<QueueDescription> {
-    return withQueues(this.client.connection).request(describeQueue(this.name), options)
+    return this.client.connection.request(describeQueue(this.name), options)
   }
 
   async configure(
@@ -184,7 +184,7 @@ export class OpenQueue<Value, Key> {
     options: CallOptions | undefined,
   ): Promise<Record<string, string>> {
     const changes = Object.entries(given).map(([name, value]) => ({ name, value: String(value) }))
-    const { settings } = await withQueues(this.client.connection).request(
+    const { settings } = await this.client.connection.request(
       configureQueue({ ...this.name, settings: changes }),
       options,
     )
@@ -195,7 +195,7 @@ export class OpenQueue<Value, Key> {
     const timestampMs = to === 'earliest' ? -2 : to === 'latest' ? -1 : to instanceof Date && +to >= 0 ? +to : undefined
     if (timestampMs === undefined) throw usage('the start', to, "'earliest', 'latest' or a Date")
     // A repeat could discard jobs that were added in between.
-    return withQueues(this.client.connection).request(
+    return this.client.connection.request(
       { ...resetQueue({ ...this.name, timestampMs }), isRepeatable: false },
       options,
     )

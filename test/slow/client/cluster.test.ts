@@ -153,7 +153,7 @@ describe('client in a cluster', () => {
       announce([1], 1, 1, { unreachable: [0] })
     },
     'cut off': () => announce([0], -1, 1, { unreachable: [0], isInSync: false }),
-    'cut off, and of release 0.10': () => announce([0], -1, 1, { unreachable: [1, 2], isInSync: false }),
+    'cut off, and blames the others': () => announce([0], -1, 1, { unreachable: [1, 2], isInSync: false }),
     'silent to this client only': () => brokers[0].holdAnswers(),
   }
   for (const [how, fail] of Object.entries(failures)) {

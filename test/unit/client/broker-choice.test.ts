@@ -27,7 +27,7 @@ describe('the choice of a broker', () => {
   const [one, two] = [broker(1, { unreachable: [0] }), broker(2, { unreachable: [0] })]
   const cutOff = {
     'lists itself': broker(0, { unreachable: [0], isInSync: false }),
-    'blames the others, as 0.10 does': broker(0, { unreachable: [1, 2], isInSync: false }),
+    'still blames the others': broker(0, { unreachable: [1, 2], isInSync: false }),
     "hasn't noticed yet": broker(0),
   }
   for (const [how, lone] of Object.entries(cutOff)) {

@@ -143,6 +143,16 @@ describe('connect', () => {
     })
   })
 
+  it('refuses a broker before release 0.26 with the upgrade step, even if it should wait for one', async () => {
+    const broker = await startBroker()
+    for (broker.release of ['0.9.0', '0.25.3']) {
+      const error = await failureOf({ server: broker.address, token: 'any', waitForBroker: true })
+      expect(error).to.include({ name: 'UNSUPPORTED_VERSION', remedy: 'Upgrade it to 0.26 or later.' })
+      expect(error.message).to.include(broker.release)
+    }
+    for (broker.release of ['0.26.0', '0.100.0', '1.0.0']) await connected({ server: broker.address })
+  })
+
   describe('with a token', () => {
     it('asks the function for each attempt, and replaces a token that has run out', async () => {
       const broker = await startBroker()

@@ -156,7 +156,7 @@ describe('consumer', () => {
       const inWork = new Set<number>()
       let most = 0
       await consumerOf().run({
-        partitionConcurrency: 3,
+        concurrency: 3,
         eachRecord: async ({ partition, offset }) => {
           expect(inWork.has(partition), 'one record of a partition at a time').to.equal(false)
           expect(offset).to.equal(next[partition]!++)
@@ -192,7 +192,7 @@ describe('consumer', () => {
       const done = [0, 0, 0]
       const error = new Error('no such account')
       const running = consumer.run({
-        partitionConcurrency: 3,
+        concurrency: 3,
         eachRecord: async ({ partition, offset }) => {
           await new Promise((resolve) => setImmediate(resolve))
           if (partition === 1 && offset === 17) throw error
@@ -244,8 +244,10 @@ describe('consumer', () => {
       const eachRecord = () => {}
       expect((await failureOf(consumer.run({}))).message).to.include('one of eachRecord and eachBatch')
       expect((await failureOf(consumer.run({ eachRecord, eachBatch: eachRecord }))).message).to.include('one of')
-      const wrong = consumer.run({ eachRecord, partitionConcurrency: 0 })
-      expect((await failureOf(wrong)).message).to.include('partitionConcurrency is 0')
+      const wrong = consumer.run({ eachRecord, concurrency: 0 })
+      expect((await failureOf(wrong)).message).to.include('concurrency is 0')
+      const unknown = consumer.run({ eachRecord, partitionConcurrency: 2 } as never)
+      expect((await failureOf(unknown)).message).to.include('partitionConcurrency')
       const running = consumer.run({ eachRecord })
       expect((await failureOf(consumer.run({ eachRecord }))).message).to.include('before')
       await consumer.close()
@@ -266,8 +268,8 @@ describe('consumer', () => {
         for await (const batch of consumer) await work(batch)
       },
       'run by record': (consumer, work) => consumer.run({ eachRecord: work }),
-      'run by record, in parallel': (consumer, work) => consumer.run({ eachRecord: work, partitionConcurrency: 3 }),
-      'run by batch, in parallel': (consumer, work) => consumer.run({ eachBatch: work, partitionConcurrency: 3 }),
+      'run by record, in parallel': (consumer, work) => consumer.run({ eachRecord: work, concurrency: 3 }),
+      'run by batch, in parallel': (consumer, work) => consumer.run({ eachBatch: work, concurrency: 3 }),
     }
     for (const [name, read] of Object.entries(ways)) {
       it(`points to what is not finished: ${name}`, async () => {

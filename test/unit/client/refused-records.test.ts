@@ -17,14 +17,13 @@ interface Weather {
   readonly loss: number
   /** The chance that a record's verdict changes between two requests. */
   readonly change: number
-  /** A broker before release 0.20 names no record. */
-  readonly isOld?: boolean
+  readonly namesNone?: boolean
 }
 
 const count = 60
 
 /** A record's timestamp is its number. Returns how many producer ids were used. */
-function play(random: Random, { loss, change, isOld }: Weather): number {
+function play(random: Random, { loss, change, namesNone }: Weather): number {
   const state = new ProducerState()
   const log: number[] = []
   const isBad = Array.from({ length: count }, () => random.chance(0.25))
@@ -35,10 +34,10 @@ function play(random: Random, { loss, change, isOld }: Weather): number {
     for (const record = new RecordReader().over(batch); record.next();) numbers.push(record.timestamp)
     for (const n of numbers) if (random.chance(change)) wasBad[n] = (isBad[n] = !isBad[n]) || wasBad[n]!
     const bad = numbers.flatMap((n, index) => (isBad[n] ? { index, message: `${n}` } : [])).slice(0, 2)
-    if (bad.length > 0) return new BatchRefusalError('INVALID_RECORD', bad[0]!.message, isOld ? [] : bad)
+    if (bad.length > 0) return new BatchRefusalError('INVALID_RECORD', bad[0]!.message, namesNone ? [] : bad)
     const { producerId, baseSequence } = batch
     const verdict = state.check(producerId, 0, baseSequence, numbers.length, batch.partitionLeaderEpoch)
-    if (verdict.kind === 'error') return new BatchRefusalError(verdict.error, '', [], isOld ? -1 : verdict.expected)
+    if (verdict.kind === 'error') return new BatchRefusalError(verdict.error, '', [], verdict.expected)
     if (verdict.kind === 'duplicate') return verdict.baseOffset
     state.append(producerId, 0, baseSequence, numbers.length, log.length, 0)
     return log.push(...numbers) - numbers.length
@@ -95,8 +94,8 @@ describe('records that the broker refuses', () => {
     expect(new Set(run({ loss: 0, change: 0 }))).to.deep.equal(new Set([1]))
   })
 
-  it('fail alone with a broker that names none', () => {
-    expect(new Set(run({ loss: 0, change: 0, isOld: true }))).to.deep.equal(new Set([1]))
+  it('fail alone if the error names none', () => {
+    expect(new Set(run({ loss: 0, change: 0, namesNone: true }))).to.deep.equal(new Set([1]))
   })
 
   it('fail alone when answers get lost', () => {

@@ -40,7 +40,7 @@ export async function withStatusReports(
       const request = { api: Api.ReportFlow, write, read: () => {}, isRepeatable: true }
       await client.connection.request(request, { signal: AbortSignal.timeout(waitMs) })
     } catch {
-      // A flow works without its reports, which a broker before 0.24 refuses.
+      // A flow works without its reports.
     }
   }
   const sendRunning = (): void => {
