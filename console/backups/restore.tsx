@@ -38,7 +38,7 @@ function choiceOf(typed: string): RestoreRequest['at'] {
   })
 }
 
-function Plan({ plan: { topics, notes, warningCount = 0 } }: { plan: RestorePlan }): JSX.Element {
+function Plan({ plan: { topics, notes, warningCount } }: { plan: RestorePlan }): JSX.Element {
   const element = useRef<HTMLDivElement>(null)
   // The focus leaves the form's fields, so that a second Enter doesn't start the restore.
   useLayoutEffect(() => element.current!.focus(), [])
@@ -48,7 +48,7 @@ function Plan({ plan: { topics, notes, warningCount = 0 } }: { plan: RestorePlan
         <dl key={topic.as} class="pairs">
           {[
             ...plannedFacts(topic, momentText),
-            ...(topic.changes ?? []).map(
+            ...topic.changes.map(
               ({ name, from, to }) =>
                 ['setting', `${name}, from ${from || 'the default'} to ${to || 'the default'}`] as const,
             ),

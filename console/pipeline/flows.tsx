@@ -12,8 +12,7 @@ import { flowHref, mapHref, usePipeline } from '../store/pipeline.js'
 import { countOf, exactText, none } from '../words.js'
 import { lagText, MapCaveat, Reason, TopicLinks } from './node-parts.js'
 
-const missingText =
-  'A flow appears within ten seconds of its start, if its client is 0.24 or later. Older ones are among the groups.'
+const missingText = 'A flow appears within ten seconds of its start.'
 
 function State({ of: { problem, state } }: { of: FlowSummary }): JSX.Element {
   return <b class={problem && 'bad'}>{problem || state}</b>

@@ -156,8 +156,7 @@ export function groupLags(client: Client, query: GroupLagsRequest, signal: Abort
 
 /** A member in the document of DescribeGroup. */
 export interface GroupMember {
-  /** Brokers up to 0.7 leave it out. */
-  readonly protocol?: string
+  readonly protocol: string
   readonly memberId: string
   readonly instanceId: string
   readonly clientName: string

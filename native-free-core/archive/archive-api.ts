@@ -29,8 +29,8 @@ export type ArchiveProblemCode =
   | 'OTHER'
 
 export interface ArchiveProblem {
-  /** Programs decide by this. Brokers of 0.20 and earlier don't send it. */
-  readonly code: ArchiveProblemCode | undefined
+  /** Programs decide by this. */
+  readonly code: ArchiveProblemCode
   readonly severity: 'error' | 'warning'
   /** Whole sentences. */
   readonly what: string
@@ -175,17 +175,16 @@ export interface PlannedTopic {
   readonly isReplacing: boolean
   /** How many offsets are skipped after the highest one that the name ever had, so that none is used twice. */
   readonly leap: number
-  /** Brokers of 0.18 and earlier send none of the following fields. */
-  readonly point?: PointSummary
-  /** Which topic of that name it is, among those in kept points. The oldest has number 1. */
+  readonly point: PointSummary
+  /** Which topic of that name it is, among those in kept points. The oldest has number 1. Absent for the audit. */
   readonly life?: { readonly number: number; readonly count: number; readonly deletedMs?: number | undefined }
-  readonly count?: RecordCount
+  readonly count: RecordCount
   /** How it will differ from the topic that it replaces, or else from the point. Empty stands for the default. */
-  readonly changes?: readonly { readonly name: string; readonly from: string; readonly to: string }[]
+  readonly changes: readonly { readonly name: string; readonly from: string; readonly to: string }[]
   /** What the backup has of the topic that is replaced. Absent if some of its records are deleted for good. */
   readonly replaced?: RecordCount | undefined
   /** Other points that have more records of that name. */
-  readonly fullerPoints?: readonly number[]
+  readonly fullerPoints: readonly number[]
 }
 
 export interface PlannedAccess {
@@ -209,7 +208,7 @@ export interface RestorePlan {
   /** Whole sentences about what the operator may not expect. */
   readonly notes: readonly string[]
   /** How many of the first notes are about records that are lost or left out. */
-  readonly warningCount?: number
+  readonly warningCount: number
   /**
    * Above 0 if the old cluster wrote to the archive so recently that it may still run. A takeover without `force` is
    * refused until this much time has passed without another write.
@@ -225,10 +224,10 @@ export interface PointList {
   readonly named: readonly (PointSummary & { readonly name: string })[]
   /** Every deletion of the names that are free, oldest first. `topic undelete` brings back a name's last one. */
   readonly deleted: readonly ListedDeletion[]
-  /** The deletions of names that are in use again. Brokers of 0.14.0 don't send it. */
-  readonly replaced?: PointList['deleted']
+  /** The deletions of names that are in use again. */
+  readonly replaced: PointList['deleted']
   /** Topics that exist, but have backup.enable=false since that time. */
-  readonly leftOut?: PointList['deleted']
+  readonly leftOut: PointList['deleted']
 }
 
 export interface ListedDeletion {
@@ -316,8 +315,8 @@ export interface ArchiveActions {
   /** Forgets a name, or gives up the unnamed points before a time. The newest whole point stays. */
   forget: {
     request: { readonly name?: string | undefined; readonly beforeMs?: number | undefined }
-    /** `sweep` takes `point`. Brokers of 0.18 and earlier don't send it. */
-    answer: { readonly oldest: PointSummary; readonly point?: number }
+    /** `sweep` takes `point`. */
+    answer: { readonly oldest: PointSummary; readonly point: number }
   }
   /** Deletes what no point needs since `point`, and reports on that. Ask again until it is done. */
   sweep: { request: { readonly point: number }; answer: Erasure }

@@ -8,18 +8,17 @@ import { recordsText } from './record-counts.js'
 
 type TimeText = (timeMs: number) => string
 
-/** Brokers of 0.18 and earlier send fewer facts, and those are left out. */
 export function plannedFacts(topic: PlannedTopic, timeText: TimeText): [name: string, text: string][] {
   const { name, as, point, count, partitions, replicationFactor, sizeBytes, leap } = topic
   const size = [
-    ...(count ? [recordsText(count)] : []),
+    recordsText(count),
     `${countText(partitions)} ${partitions === 1 ? 'partition' : 'partitions'}`,
     `${replicationFactor} ${replicationFactor === 1 ? 'copy' : 'copies'}`,
   ]
   const facts: [string, string | undefined][] = [
     ['topic', as === name ? name : `${name}, as ${as}`],
     ['which', topic.life && lifeText(topic, timeText)],
-    ['from', point && `point ${point.number} of ${timeText(point.timeMs)}${point.isWhole ? '' : ' (not whole)'}`],
+    ['from', `point ${point.number} of ${timeText(point.timeMs)}${point.isWhole ? '' : ' (not whole)'}`],
     ['size', size.join(', ')],
     ['download', bytesText(sizeBytes)],
     ['offsets', leap > 0 ? `${countText(leap)} are skipped after the highest one so far` : undefined],
@@ -38,14 +37,13 @@ export function lifeText({ life }: PlannedTopic, timeText: TimeText): string {
       : state
 }
 
-export function replacedText({ count, replaced }: PlannedTopic): string {
-  if (count === undefined) return 'is deleted'
+export function replacedText({ replaced }: PlannedTopic): string {
   if (replaced === undefined) return 'is deleted for good'
   return `is deleted; a point keeps its ${replaced.records === 0 ? 'records' : recordsText(replaced)}`
 }
 
 /** The broker plans again when the restore starts, and may have a newer point by then. */
-export function laterWarnings(shown: RestorePlan, { notes, warningCount = 0 }: RestorePlan): string[] {
+export function laterWarnings(shown: RestorePlan, { notes, warningCount }: RestorePlan): string[] {
   return notes.slice(0, warningCount).flatMap((note) => (shown.notes.includes(note) ? [] : `warning: ${note}`))
 }
 
@@ -54,7 +52,7 @@ export function shownPointOf(
   { at, takeOver }: RestoreRequest,
   { point, topics }: RestorePlan,
 ): PointChoice | undefined {
-  const isOnePoint = topics.every((topic) => (topic.point ?? point).number === point.number)
+  const isOnePoint = topics.every((topic) => topic.point.number === point.number)
   const isSettled = at === undefined ? takeOver === true || !isOnePoint : !('timeMs' in at)
   return isSettled ? at : { number: point.number }
 }

@@ -29,7 +29,7 @@ const fullJournalShare = 0.9
 const expiryWarningDays = 14
 const dayMs = 86_400_000
 
-/** `document` is the ClusterStatus response. Lines for fields that an older broker doesn't report are omitted. */
+/** `document` is the ClusterStatus response. */
 export function clusterLines(document: Document, server: string, colours: Colours): string[] {
   const cluster = clusterIn(document)
   if (cluster !== undefined) {
@@ -109,7 +109,7 @@ function problemsOf(document: Document): Problem[] {
   const damaged = number('damagedSegments')
   const expiryDays = Math.floor((number('tlsExpiresAtMs') - number('timeMs')) / dayMs)
   const candidates: readonly (readonly [condition: boolean, isBad: boolean, what: string, remedy: string])[] = [
-    // A full disk has a line of its own, also for older brokers.
+    // A full disk has a line of its own.
     [
       'message' in problem && problem['name'] !== 'DISK_RESERVE_REACHED',
       true,
@@ -167,16 +167,15 @@ function journalShare(shard: Document): number {
 function factLines(document: Document): string[] {
   const number = (key: string) => numberAt(document, key)
   const count = (key: string, one: string) => `${countText(number(key))} ${one}${number(key) === 1 ? '' : 's'}`
-  const most = number('maxConnections')
   const facts: readonly (readonly [name: string, text: string])[] = [
     ['running for', uptimeText(number('uptimeMs'))],
     ['topics', `${countText(number('topics'))} with ${count('partitions', 'partition')}`],
     [
       'connections',
-      `${countText(number('connections'))}${Number.isNaN(most) ? '' : ` of at most ${countText(most)}`}, ` +
+      `${countText(number('connections'))} of at most ${countText(number('maxConnections'))}, ` +
         count('subscriptions', 'subscription'),
     ],
-    ...(Number.isNaN(number('diskFreeBytes')) ? [] : [['disk', `${bytesText(number('diskFreeBytes'))} free`] as const]),
+    ['disk', `${bytesText(number('diskFreeBytes'))} free`],
     ...archiveFacts(document),
     ['data folder', textAt(document, 'dataFolder')],
     [

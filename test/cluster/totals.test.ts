@@ -3,7 +3,6 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { Api } from '#core/wire/protocol/codecs.generated.js'
 import { Poller } from '#src/cli/top/poller.js'
 import { type Client, connect } from '#src/index.js'
 import { TestCluster, until } from '../support/cluster-fixture.js'
@@ -55,30 +54,8 @@ describe('the totals of a cluster', () => {
     expect(await hasEvent(2, /^Topic copied was created/)).to.equal(true)
   })
 
-  it('are not asked of an older release by top, because it would close the connection', async () => {
-    const client = await connect({ server: cluster.url(0), discover: false })
-    const asked = new Set<number>()
-    const request = client.connection.request.bind(client.connection)
-    client.connection.request = (call, options) => {
-      asked.add(call.api)
-      return request(call, options)
-    }
-    const pretend = (value: string) => Object.defineProperty(client, 'brokerVersion', { value, configurable: true })
-    const poller = new Poller(client)
-    try {
-      pretend('0.4.2')
-      await poller.poll()
-      expect(asked).not.to.include(Api.GroupLags)
-      pretend('0.10.0')
-      expect((await poller.poll()).cluster!.totals).to.equal(undefined)
-      expect(asked).not.to.include(Api.GetBrokerFigures)
-      for (const release of ['0.11.0-rc.1', '1.0.0']) {
-        pretend(release)
-        expect((await poller.poll()).cluster!.totals!.brokers, release).to.have.length(3)
-      }
-    } finally {
-      await client.close()
-    }
+  it('reach top', async () => {
+    expect((await new Poller(await clientOf(0)).poll()).cluster!.totals!.brokers).to.have.length(3)
   })
 
   it('name a broker that is down, and keep its outage on every broker after its return', async () => {

@@ -124,14 +124,15 @@ describe('top', () => {
     expect(documents[1].shards).to.have.length(1)
   })
 
-  it('refuses what makes no sense, and a broker that tells too little', async () => {
+  it('refuses what makes no sense, and a broker that is too old', async () => {
     const fake = await FakeBroker.start()
+    fake.release = '0.25.0'
     const wrong = await runCli(['top', '--interval', '0.01'], { env: env() })
     expect(wrong).to.include({ exitCode: 2 })
     expect((await runCli(['top', '--count', '3'], { env: env() })).exitCode).to.equal(2)
     const old = await runCli(['top', '--once'], { env: { STREAMBUS_SERVER: fake.address } })
     await fake.stop()
     expect(old.exitCode).to.equal(1)
-    expect(old.stderr).to.include('does not tell its counters').and.include('0.2.0 or later')
+    expect(old.stderr).to.include('release 0.25.0').and.include('Upgrade it to 0.26 or later')
   })
 })

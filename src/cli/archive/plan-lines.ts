@@ -1,5 +1,5 @@
 /**
- * Prints the plan of a restore. Brokers of 0.18 and earlier send fewer facts, and those are left out.
+ * Prints the plan of a restore.
  * Runs on: main. Touches: stdout.
  */
 import type { PlannedAccess, PlannedTopic, RestorePlan } from '#core/archive/archive-api.js'
@@ -14,7 +14,7 @@ export const accessText = 'users, ACLs, quotas and settings'
 const maxDetailedTopics = 3
 
 export function printPlan(invocation: Invocation, plan: RestorePlan): void {
-  const { role, topics, access, notes, warningCount = 0 } = plan
+  const { role, topics, access, notes, warningCount } = plan
   if (role === 'standby') printLine('This cluster comes back as the standby, and copies the other region again.\n')
   else if (topics.length > 0) printTopics(plan)
   if (access !== undefined) printAccess(access)
@@ -24,7 +24,7 @@ export function printPlan(invocation: Invocation, plan: RestorePlan): void {
 }
 
 export function pointsText({ point, topics }: RestorePlan): string {
-  const count = new Set(topics.map((topic) => topic.point?.number)).size
+  const count = new Set(topics.map((topic) => topic.point.number)).size
   return count > 1 ? `${count} points` : pointText(point)
 }
 
@@ -40,11 +40,11 @@ function printTopics(plan: RestorePlan): void {
   printLine(`Restore from ${pointsText(plan)}:\n`)
   if (topics.length <= maxDetailedTopics) for (const topic of topics) printDetails(topic)
   else printRows(topics)
-  const changes = topics.flatMap(({ as, changes: some = [] }) =>
+  const changes = topics.flatMap(({ as, changes: some }) =>
     some.map(({ name, from, to }) => [as, name, from || 'the default', to || 'the default']),
   )
   if (changes.length > 0) printTable(['TOPIC', 'CHANGED SETTING', 'FROM', 'TO'], changes)
-  else if (topics[0]!.changes !== undefined) printLine('No setting changes.')
+  else printLine('No setting changes.')
   printLine('')
 }
 
@@ -54,14 +54,14 @@ function printDetails(topic: PlannedTopic): void {
 }
 
 function printRows(topics: readonly PlannedTopic[]): void {
-  const isOnePoint = new Set(topics.map(({ point }) => point?.number)).size === 1
+  const isOnePoint = new Set(topics.map(({ point }) => point.number)).size === 1
   const columns: Readonly<Record<string, (topic: PlannedTopic) => string | number>> = {
     TOPIC: ({ name }) => name,
     WHICH: (topic) =>
       topic.life?.deletedMs === undefined && (topic.life?.count ?? 1) === 1 ? '' : lifeText(topic, timeText),
-    POINT: ({ point }) => (isOnePoint ? '' : point!.number),
-    RECORDS: ({ count }) => (count ? `${count.isExact ? '' : 'up to '}${countText(count.records)}` : ''),
-    'MORE IN': ({ fullerPoints = [] }) => (fullerPoints.length === 0 ? '' : `point ${fullerPoints.join(', ')}`),
+    POINT: ({ point }) => (isOnePoint ? '' : point.number),
+    RECORDS: ({ count }) => `${count.isExact ? '' : 'up to '}${countText(count.records)}`,
+    'MORE IN': ({ fullerPoints }) => (fullerPoints.length === 0 ? '' : `point ${fullerPoints.join(', ')}`),
     PARTITIONS: ({ partitions }) => partitions,
     COPIES: ({ replicationFactor }) => replicationFactor,
     DOWNLOAD: ({ sizeBytes }) => bytesText(sizeBytes),

@@ -22,9 +22,8 @@ function clusterIn({ status }: StatusAnswer): ClusterDocument | undefined {
   return status['cluster'] as ClusterDocument | undefined
 }
 
-/** Releases before 0.11 don't say that they are cut off. */
 function lacksMajority(cluster: ClusterDocument | undefined): cluster is ClusterDocument {
-  return cluster !== undefined && (cluster.isCutOff ?? cluster.metadataLeader < 0)
+  return cluster?.isCutOff === true
 }
 
 /** Returns undefined if `first` is good enough, or no other broker of its cluster has a better answer. */

@@ -49,7 +49,7 @@ export async function forget(invocation: Invocation, name: string | undefined, o
     // Only the point that this request writes shares nothing with earlier ones. It stays whatever the time is, while
     // our own time would keep a point that began as the request travelled, or by a clock that is ahead of ours.
     const { oldest, point } = await session.ask('forget', { name, beforeMs: isNow ? Number.MAX_SAFE_INTEGER : before })
-    const isErasing = name === undefined && point !== undefined && options.wait !== false
+    const isErasing = name === undefined && options.wait !== false
     const erasure = isErasing ? await erase(session, point) : undefined
     printSentences(invocation, erasure?.left ?? [])
     const erased = erasure === undefined ? '' : `, and deleted ${countOf(erasure.deleted, 'object')}`
@@ -82,7 +82,7 @@ function lossOfName({ named }: PointList, name: string): string[] {
   })
 }
 
-function lossBefore({ named, deleted, replaced = [], leftOut = [] }: PointList, beforeMs: number): string[] {
+function lossBefore({ named, deleted, replaced, leftOut }: PointList, beforeMs: number): string[] {
   const namesOf = (all: PointList['deleted']): string[] => [
     ...new Set(all.flatMap(({ name, deletedMs }) => (deletedMs <= beforeMs ? name : []))),
   ]
@@ -136,11 +136,7 @@ export function rekey(invocation: Invocation, { wait }: { wait: boolean }): Prom
 export function startOver(invocation: Invocation, options: Approval): Promise<void> {
   return withArchive(invocation, async (session) => {
     const { url, region } = await session.status()
-    const plan = await session.ask('planStartOver', {}).catch((error: unknown) => {
-      // A broker of 0.18 or earlier has no such action.
-      if (StreamBusError.from(error).name !== 'INVALID_REQUEST') throw error
-    })
-    const tiered = plan?.tiered ?? []
+    const { tiered } = await session.ask('planStartOver', {})
     const peerUrl = region.role === 'primary' && tiered.length > 0 ? region.peerUrl : ''
     printSentences(invocation, [
       `The cluster will begin a new archive at ${url}.`,

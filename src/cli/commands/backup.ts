@@ -82,8 +82,8 @@ export async function listBackups(invocation: Invocation, { from }: { from?: str
   }
   for (const [head, topics] of Object.entries({
     'DELETED TOPIC': list.deleted,
-    'REPLACED TOPIC': list.replaced ?? [],
-    'TOPIC LEFT OUT': list.leftOut ?? [],
+    'REPLACED TOPIC': list.replaced,
+    'TOPIC LEFT OUT': list.leftOut,
   })) {
     if (topics.length === 0) continue
     printLine('')

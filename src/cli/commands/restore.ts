@@ -85,7 +85,7 @@ async function replacedLines(session: ArchiveSession, { topics }: RestorePlan): 
   const names = topics.flatMap(({ as, replaced }) => (replaced === undefined ? [] : as))
   const list = names.length === 0 ? undefined : await session.ask('list', {}).catch(() => undefined)
   return names.flatMap((name) => {
-    const { point, count } = list?.replaced?.filter((one) => one.name === name).at(-1) ?? {}
+    const { point, count } = list?.replaced.filter((one) => one.name === name).at(-1) ?? {}
     if (point === undefined || count === undefined || count.records === 0) return []
     const command = restoreCommand({ topics: [name], at: { number: point }, as: copyNameOf(name, `at-${point}`) })
     return `The replaced ${name} had ${recordsText(count)}. If you need them, run ${command}.`
@@ -98,7 +98,7 @@ function questionOf(
   plan: RestorePlan,
   isPerson: boolean,
 ): string | undefined {
-  const { topics, warningCount = 0 } = plan
+  const { topics, warningCount } = plan
   if (takeOver) return 'take the archive over from the old cluster for good'
   const replaced = topics.filter(({ isReplacing }) => isReplacing).map(({ as }) => as)
   if (access) return `replace the ${accessText}${replaced.length === 0 ? '' : `, and ${namesText(replaced)}`}`
@@ -107,7 +107,7 @@ function questionOf(
       ? 'restore, and replace what exists by then'
       : `delete and replace ${namesText(replaced)}`
   const isEmpty = topics.every(({ count }) => count?.records === 0)
-  if (isEmpty && topics.some(({ fullerPoints = [] }) => fullerPoints.length > 0)) return 'restore without any records'
+  if (isEmpty && topics.some(({ fullerPoints }) => fullerPoints.length > 0)) return 'restore without any records'
   return isPerson && warningCount > 0 ? 'restore in spite of that' : undefined
 }
 
@@ -147,7 +147,7 @@ async function waitForRestore(session: ArchiveSession, names: readonly string[])
 }
 
 function restoredText({ takeOver }: RestoreRequest, plan: RestorePlan): string {
-  const { topics, point, access, warningCount = 0 } = plan
+  const { topics, point, access, warningCount } = plan
   const warnings = warningCount === 0 ? '' : `; the plan had ${countOf(warningCount, 'warning')}`
   if (topics.length === 0 && access !== undefined)
     return `restored ${accessText} from ${pointText(access.point)}${warnings}`

@@ -9,7 +9,6 @@ import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { releaseVersion } from '#core/version.js'
 import { type Client, connect, type ConnectOptions, type TransactionList } from '#src/client/index.js'
 import { type ArchiveReading, archiveIn } from '../archive/archive-session.js'
-import { isOlderThan } from '../broker-release.js'
 import { type ClusterSummary, clusterSummaryOf } from '../cluster-summary.js'
 import { commandLineRemedyOf } from '../command-line-remedies.js'
 import { quoted } from '../command-line.js'
@@ -36,7 +35,7 @@ export interface Answer {
   readonly downIssuers?: unknown
   /** How many consumer groups it lists, or why it can't list them. */
   readonly groups: number | StreamBusError
-  /** Undefined if the broker is too old for transactions, or the token may not list them. */
+  /** Undefined if the token may not list them. */
   readonly transactions?: TransactionList | undefined
   readonly cluster?: ClusterSummary | undefined
   readonly brokers?: ClusterDocument['brokers'] | undefined
@@ -58,7 +57,7 @@ export async function askBroker(options: ConnectOptions, nowMs: () => number): P
       server: client.server,
       version: printable(client.brokerVersion),
       pid: typeof pid === 'number' ? pid : Number.NaN,
-      clockDifferenceMs: typeof timeMs === 'number' ? timeMs - (startMs + uncertaintyMs) : Number.NaN,
+      clockDifferenceMs: Number(timeMs) - (startMs + uncertaintyMs),
       uncertaintyMs,
       clockProblems: status['clockProblems'],
       downIssuers: status['downIssuers'],
@@ -81,8 +80,7 @@ export async function askBroker(options: ConnectOptions, nowMs: () => number): P
   }
 }
 
-async function transactionsOf(client: Client): Promise<TransactionList | undefined> {
-  if (isOlderThan(client, '0.9')) return undefined
+function transactionsOf(client: Client): Promise<TransactionList | undefined> {
   return client
     .admin()
     .listTransactions()
@@ -185,9 +183,7 @@ export function transactionsCheck(answer: Answer, server: string): Finding | und
   )
 }
 
-/** Returns undefined if the broker is too old to report its time. */
-export function brokerClockCheck(answer: Answer): Finding | undefined {
-  if (Number.isNaN(answer.clockDifferenceMs)) return undefined
+export function brokerClockCheck(answer: Answer): Finding {
   const { clockDifferenceMs, uncertaintyMs } = answer
   const size = Math.abs(clockDifferenceMs)
   const found = `the broker's is ${latencyText(size)} ${clockDifferenceMs < 0 ? 'behind' : 'ahead'}`

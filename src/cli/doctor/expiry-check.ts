@@ -10,7 +10,7 @@ import { type Finding, ok, warn } from './finding.js'
 const isString = (value: unknown): boolean => typeof value === 'string'
 const areProblems = listOf(objectOf({ what: isString, remedy: isString }))
 
-/** `clockProblems` is the field from the broker's status. Returns nothing if the broker is too old to report it. */
+/** `clockProblems` is the field from the broker's status. Returns nothing if it is malformed. */
 export function expiryChecks(answer: { readonly clockProblems?: unknown }): Finding[] {
   if (!areProblems(answer.clockProblems)) return []
   // areProblems has checked the fields that are read.

@@ -79,8 +79,7 @@ export async function withRoute<Result>(
 
 async function listenerOf(invocation: Invocation, client: Client): Promise<{ own: KafkaCluster; batchBytes: number }> {
   const config = new Map((await client.admin().describeBrokerConfig()).map(({ key, value }) => [key, value]))
-  // Brokers before 0.10 have one limit for both protocols.
-  const requestBytes = Number(config.get('maxKafkaRequestBytes') ?? config.get('maxFrameBytes'))
+  const requestBytes = Number(config.get('maxKafkaRequestBytes'))
   // The client types the cluster's status as plain JSON.
   const { kafkaAddresses } = (await client.admin().clusterStatus()) as unknown as Status
   if (kafkaAddresses === undefined) {

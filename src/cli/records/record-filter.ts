@@ -6,7 +6,7 @@
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { RecordReader } from '#core/storage/log/record-batch.js'
 import type { Client } from '#src/client/index.js'
-import { type FilterOptions, filterText, type HeaderFilter } from './filter-text.js'
+import { type FilterOptions, filterText } from './filter-text.js'
 import { bufferOf } from './value-format.js'
 
 export type RecordTest = (record: RecordReader) => boolean
@@ -30,8 +30,7 @@ export async function recordFilterOf(
   if (here === undefined || !(await isRefused(client, topic, options.partition?.[0] ?? 0, inBroker))) {
     return { inBroker, here: undefined }
   }
-  const header = options.header?.map(({ name }) => ({ name, value: undefined }))
-  return { inBroker: filterText({ key: options.key, header }), here }
+  return { inBroker: filterText({ key: options.key, header: options.header }), here }
 }
 
 async function isRefused(
@@ -51,13 +50,10 @@ async function isRefused(
   }
 }
 
-/**
- * Returns a test for the regular expressions and, for brokers before 0.10, the header values. Undefined if there are
- * none.
- */
-export function recordTest({ keyRegex, header = [], grep, ignoreCase }: FilterOptions): RecordTest | undefined {
+/** Returns a test for the regular expressions, or undefined if there are none. */
+function recordTest({ keyRegex, grep, ignoreCase }: FilterOptions): RecordTest | undefined {
   const flags = ignoreCase ? 'iu' : 'u'
-  const tests = header.filter(({ value }) => value !== undefined).map(headerTest)
+  const tests: RecordTest[] = []
   if (keyRegex !== undefined) {
     const regex = new RegExp(keyRegex, flags)
     tests.push(({ bytes, keyStart, keyEnd }) => matches(regex, bytes, keyStart, keyEnd))
@@ -75,13 +71,4 @@ export function recordTest({ keyRegex, header = [], grep, ignoreCase }: FilterOp
 
 function matches(regex: RegExp, bytes: Uint8Array, start: number, end: number): boolean {
   return start >= 0 && regex.test(bufferOf(bytes, start, end).toString())
-}
-
-function headerTest({ name, value = '' }: HeaderFilter): RecordTest {
-  const wanted = Buffer.from(value)
-  return ({ headers }) => {
-    for (const header of headers)
-      if (header.key === name && header.value !== null && wanted.equals(header.value)) return true
-    return false
-  }
 }

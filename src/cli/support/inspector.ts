@@ -8,7 +8,6 @@ import { Api, readInspectBrokerResponse, writeInspectBrokerRequest } from '#core
 import { advertisedAddress } from '#src/client/cluster/advertised-address.js'
 import { type Client, connect } from '#src/client/index.js'
 import { parseServerAddress } from '#src/client/server-address.js'
-import { isOlderThan } from '../broker-release.js'
 import type { Invocation } from '../environment.js'
 import { connectOptionsOf, type Target } from '../target.js'
 import { withBroker } from '../with-client.js'
@@ -67,10 +66,6 @@ async function connectTo(broker: ClusterDocument['brokers'][number], target: Tar
 
 function asking(client: Client, brokerId: number): Ask {
   return async (part) => {
-    if (isOlderThan(client, '0.16')) {
-      const what = `the broker at ${client.server} has version ${client.brokerVersion}, and this command needs 0.16`
-      throw new StreamBusError('UNSUPPORTED_VERSION', what, { remedy: 'Upgrade it, or name another with --server.' })
-    }
     const write = (writer: Parameters<typeof writeInspectBrokerRequest>[0]) =>
       writeInspectBrokerRequest(writer, { brokerId, part })
     const call = { api: Api.InspectBroker, write, read: readInspectBrokerResponse, isRepeatable: false }

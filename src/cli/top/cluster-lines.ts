@@ -69,7 +69,7 @@ function gapLine({ totals }: ClusterView, { columns, colours }: RenderOptions): 
   if (missing?.length === 0) return ''
   const text =
     missing === undefined
-      ? "this broker's share only: totals need a broker of release 0.11 or later"
+      ? "this broker's share only"
       : `totals without ${missing.map(({ brokerId, missing: why }) => `broker ${brokerId} (${why})`).join(', ')}`
   return new Line(columns).to(labelColumns).add(printable(text), colours.yellow).toString()
 }

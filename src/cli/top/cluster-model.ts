@@ -6,7 +6,6 @@ import type { ClusterDocument } from '#core/cluster/status/cluster-document.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import * as codecs from '#core/wire/protocol/codecs.generated.js'
 import type { Client } from '#src/client/index.js'
-import { isOlderThan } from '../broker-release.js'
 import { type BrokerView, History } from './broker-model.js'
 
 export interface ClusterTotals extends Pick<BrokerView, 'in' | 'out' | 'produce' | 'commit'> {
@@ -16,7 +15,7 @@ export interface ClusterTotals extends Pick<BrokerView, 'in' | 'out' | 'produce'
 
 export interface ClusterView {
   readonly document: ClusterDocument
-  /** Undefined if the broker is older than 0.11, and has only its own figures. */
+  /** Undefined if the broker refuses to report them. */
   readonly totals: ClusterTotals | undefined
 }
 
@@ -32,7 +31,6 @@ export class ClusterModel {
 
   /** Throws retriable errors, such as a lost connection. */
   async poll(client: Client, document: ClusterDocument, signal: AbortSignal | undefined): Promise<ClusterView> {
-    if (isOlderThan(client, '0.11')) return { document, totals: undefined }
     const { connection } = client
     try {
       const [{ brokers }, { now }] = await Promise.all([
@@ -41,8 +39,7 @@ export class ClusterModel {
             api: codecs.Api.GetBrokerFigures,
             write: () => {},
             read: codecs.readGetBrokerFiguresResponse,
-            // After a lost connection, the next broker may be an older one.
-            isRepeatable: false,
+            isRepeatable: true,
           },
           { signal },
         ),

@@ -7,7 +7,6 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { GroupLagSummary } from '#core/wire/protocol/codecs.generated.js'
 import type { CallOptions, Client } from '#src/client/index.js'
-import { isOlderThan } from '../broker-release.js'
 import { worstGroups } from '../groups/group-requests.js'
 import { BrokerModel, type BrokerView } from './broker-model.js'
 import { ClusterModel, type ClusterView } from './cluster-model.js'
@@ -57,7 +56,7 @@ export class Poller {
     return this.broker.hasRates
   }
 
-  /** Polls once. Throws the client's errors, and UNSUPPORTED_VERSION for a broker that is too old. */
+  /** Polls once. Throws the client's errors. */
   async poll(signal?: AbortSignal): Promise<TopView> {
     this.isInCluster ??= clusterOf(await this.client.admin().clusterStatus({ signal })) !== undefined
     const startMs = performance.now()
@@ -101,7 +100,7 @@ export class Poller {
 
   /** Never rejects, because connection problems surface in the other requests. */
   private async pollGroups(signal: AbortSignal | undefined): Promise<void> {
-    if (!this.hasGroups || isOlderThan(this.client, '0.6')) return
+    if (!this.hasGroups) return
     try {
       const worst = await worstGroups(this.client, { prefix: '', limit: maxGroups + 1 }, this.patience(signal))
       this.groups = worst.filter(({ lagMs }) => lagMs >= keepsUpMs)

@@ -3,7 +3,6 @@
  * Runs on: main. Touches: nothing.
  */
 import type { ClusterDocument } from '#core/cluster/status/cluster-document.js'
-import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { type Histogram, noHistogram } from '#core/threads/metrics/histogram.js'
 import { printable } from '#src/terminal/text-width.js'
 import type { AccountUsage } from '#core/frontend/quotas/account-usage.js'
@@ -50,12 +49,10 @@ export interface StatusSample {
 
 type Json = Readonly<Record<string, unknown>>
 
-/** Throws UNSUPPORTED_VERSION when the broker is older than `top`. */
 export function readStatus(document: Json): StatusSample {
   const main = objectAt(document, 'main')
   const counters = objectAt(document, 'counters')
   const histograms = objectAt(document, 'histograms')
-  if (Object.keys(counters).length === 0) throw tooOld(textAt(document, 'version'))
   return {
     version: textAt(document, 'version'),
     node: textAt(document, 'node'),
@@ -87,18 +84,8 @@ export function readStatus(document: Json): StatusSample {
 export function clusterOf(document: Json): ClusterDocument | undefined {
   const cluster = objectAt(document, 'cluster')
   const isThere = ['brokers', 'sets', 'problems'].every((key) => Array.isArray(cluster[key]))
-  // Every release with clusters has these lists, with the fields that `top` needs.
+  // These lists have the fields that `top` needs.
   return isThere ? (cluster as unknown as ClusterDocument) : undefined
-}
-
-function tooOld(version: string): StreamBusError {
-  return new StreamBusError(
-    'UNSUPPORTED_VERSION',
-    `the broker is of version ${version} and does not tell its counters`,
-    {
-      remedy: 'top needs a broker of version 0.2.0 or later.',
-    },
-  )
 }
 
 function readShard(shard: Json): ShardSample {

@@ -98,10 +98,7 @@ class AccessCopier {
 
   private async copyAcls(): Promise<void> {
     const { route, report } = this
-    const { wanted, existing, copied } = await this.read(
-      describeAcls,
-      'has no logins (tokensFile), or is older than 0.16',
-    )
+    const { wanted, existing, copied } = await this.read(describeAcls, 'has no logins (tokensFile)')
     const present = new Map(existing.map(aclRowOf).map((row) => [aclKeyOf(row), row]))
     const facts = { present: new Set(present.keys()), copied, isRelevant: this.relevance() }
     const { missing, keys, leftOut } = chooseAcls(wanted, facts)
@@ -155,7 +152,7 @@ class AccessCopier {
 
   private async copyQuotas(): Promise<void> {
     const { route, report } = this
-    const { wanted, existing, copied } = await this.read(describeQuotas, 'is older than 0.16')
+    const { wanted, existing, copied } = await this.read(describeQuotas, 'has no quotas')
     const present = new Map(existing.map(quotaRowOf).map((row) => [quotaKeyOf(row), row]))
     const missing: QuotaRow[] = []
     const later = this.laterTopics()

@@ -17,7 +17,8 @@ import { FakeArchive, healthy, point } from './fake-archive.js'
 
 const problem = { severity: 'error', what: 'The store has been down for 5 s.', remedy: 'Start it.' } as const
 const topic = { name: 'orders', as: 'orders', partitions: 3, replicationFactor: 1, sizeBytes: 2048, leap: 1000 }
-const plan = { point, topics: [{ ...topic, isReplacing: false }], notes: [], waitMs: 0 }
+const facts = { point, isReplacing: false, count: { records: 9, isExact: true }, changes: [], fullerPoints: [] }
+const plan = { point, topics: [{ ...topic, ...facts }], notes: [], warningCount: 0, waitMs: 0 }
 const restore = { point, topics: ['orders'], partitions: 3, donePartitions: 1, totalBytes: 2048, doneBytes: 1024 }
 const peerUrl = 'file:///mnt/other'
 const primary = { role: 'primary', term: 1, peerUrl } as const
@@ -35,8 +36,20 @@ describe('the commands of the archive', () => {
     Object.assign(clock, { nowMs: () => sleptMs, sleep: (ms: number) => setImmediate(void (sleptMs += ms)) })
     fake = await FakeArchive.start()
     fake.broker.addTopic('orders')
-    const list = { points: [point], count: 1, named: [{ ...point, name: 'old' }], deleted: [] }
-    fake.answers = { planRestore: () => plan, restore: () => plan, list: () => list }
+    const list = {
+      points: [point],
+      count: 1,
+      named: [{ ...point, name: 'old' }],
+      deleted: [],
+      replaced: [],
+      leftOut: [],
+    }
+    fake.answers = {
+      planRestore: () => plan,
+      restore: () => plan,
+      list: () => list,
+      planStartOver: () => ({ tiered: [] }),
+    }
   })
   afterEach(() => {
     Object.assign(clock, realClock)

@@ -84,13 +84,4 @@ describe('cluster status', () => {
     expect(text).to.match(/CONSUMER +ADDRESS\n +12,345 +orders +3 +shop +10\.0\.0\.7\n/)
     for (const line of text.split('\n')) expect(line.length, line).to.be.at.most(80)
   })
-
-  it('leaves out what an older broker does not report', () => {
-    const { problem: _, maxConnections: _most, diskFreeBytes: _free, diskReserveBytes: _reserve, ...older } = healthy
-    const text = clusterLines(older, 'h:1', coloursFor({}, {})).join('\n')
-    expect(text)
-      .to.contain('is healthy')
-      .and.contain('connections  31, 1 subscription')
-      .and.not.match(/NaN|disk /)
-  })
 })

@@ -176,8 +176,8 @@ describe('doctor', function () {
       'warn',
       /version 0\.0\.9/,
     ],
-    ['a clock far from ours', brokerClockCheck({ ...answer, clockDifferenceMs: -5000 })!, 'warn', /5000 ms behind/],
-    ['a clock like ours', brokerClockCheck(answer)!, 'ok', /ahead/],
+    ['a clock far from ours', brokerClockCheck({ ...answer, clockDifferenceMs: -5000 }), 'warn', /5000 ms behind/],
+    ['a clock like ours', brokerClockCheck(answer), 'ok', /ahead/],
   ]
   for (const [what, finding, status, words] of rows) {
     it(`says ${status} to ${what}`, () => {

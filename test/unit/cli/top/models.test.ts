@@ -61,12 +61,6 @@ describe('top', () => {
     })
   })
 
-  it('says so when the broker is too old to be watched', () => {
-    expect(() => readStatus({ version: '0.1.0' }))
-      .to.throw('version 0.1.0')
-      .with.property('name', 'UNSUPPORTED_VERSION')
-  })
-
   describe('topics', () => {
     const named = (count: number, partitionCount = 1) => {
       const model = new TopicModel()

@@ -156,7 +156,7 @@ describe('top in a cluster', () => {
     expect(drawn(screenOf({ ...view, cluster: { document, totals } }), 120, 40)).to.contain('SHARD')
   })
 
-  it('says that an older broker has only its own share', () => {
+  it('says so if it has only the share of one broker', () => {
     const text = drawn(screenOf({ ...view, cluster: { document, totals: undefined } }), 80, 24)
     expect(text).to.contain("this broker's share only")
   })
