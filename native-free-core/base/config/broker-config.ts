@@ -106,8 +106,6 @@ export const brokerConfigTable = {
   frontEnd: choiceRow('auto', ['auto', 'uws', 'ws'],
     'The WebSocket server: uws (uWebSockets.js), ws, or auto. auto chooses ws with TLS, with tokens, beyond '
     + 'loopback, and where the binary of uws does not fit; docs/operating/security.md explains why.'),
-  socketThreads: integerRow(0, 0, 64, 'count',
-    'Starts no threads, because shards read busy producers. Above 0, frontEnd: auto chooses ws.'),
   allowInsecure: booleanRow(false,
     'Listen to other machines without TLS or without tokens. Anybody who reaches the port can then read or write.'),
   tlsCertificateFile: stringRow('',

@@ -23,8 +23,6 @@ export interface MetricRow {
   readonly labelValues?: readonly string[]
   /** Upper bounds of a histogram's buckets, ascending, without infinity. */
   readonly buckets?: readonly number[]
-  /** The older name of a metric that threads count, and of its first label. GET /metrics returns both names. */
-  readonly alias?: { readonly name: string; readonly label: string }
   readonly help: string
 }
 
@@ -301,10 +299,8 @@ export const metricTable = {
     'Time that the shard spends moving records to segments before it serves requests again.', { buckets: stages }),
   streambus_sync_task_seconds: shardRow('histogram', 'seconds',
     'Duration of background work on files, as the shard sees it. file: sync a segment. folder: sync a folder. '
-    + 'publish: replace a file. fill: allocate the journal\'s file. '
-    + 'The same values also appear as streambus_sync_errand_seconds, with the label errand.',
-    { labels: ['task'], labelValues: syncTaskLabels, buckets: coarse,
-      alias: { name: 'streambus_sync_errand_seconds', label: 'errand' } }),
+    + 'publish: replace a file. fill: allocate the journal\'s file.',
+    { labels: ['task'], labelValues: syncTaskLabels, buckets: coarse }),
   streambus_settled_bytes_total: shardRow('counter', 'bytes',
     'Bytes moved from the journal to segments.'),
   streambus_settle_lag_bytes: shardRow('gauge', 'bytes',

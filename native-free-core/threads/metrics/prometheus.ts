@@ -21,22 +21,12 @@ export interface ScrapedSample {
   readonly value: number
 }
 
-/** A row under one of its names. `source` names the slots that have its values. */
 interface Family extends MetricRow {
-  readonly name: string
-  readonly source: MetricName
+  readonly name: MetricName
 }
 
 // The table's keys are the names of its metrics.
-const families = (Object.keys(metricRows) as MetricName[]).flatMap(familiesOf)
-
-function familiesOf(source: MetricName): Family[] {
-  const family = { ...metricRows[source], name: source, source }
-  const { alias } = family
-  if (alias === undefined) return [family]
-  const labels = [alias.label, ...family.labels.slice(1)]
-  return [family, { ...family, name: alias.name, labels, help: `The older name of ${source}.` }]
-}
+const families = (Object.keys(metricRows) as MetricName[]).map((name): Family => ({ ...metricRows[name], name }))
 
 /** The text is built outside the heap, because a garbage collection during a scrape would have to copy every line. */
 const output = new ByteWriter()
@@ -109,13 +99,13 @@ function blocksOf(thread: ThreadMetrics): ReadonlyMap<string, readonly Block[]> 
   return blocks
 }
 
-function blocksOfFamily({ name, source, ...row }: Family, thread: ThreadMetrics): Block[] {
+function blocksOfFamily({ name, ...row }: Family, thread: ThreadMetrics): Block[] {
   const own = threadLabels(row, thread)
   return (row.labelValues ?? [undefined]).map((value, index) => {
     const labels = value === undefined ? own : { [row.labels[0]!]: value, ...own }
     const isHistogram = row.type === 'histogram'
     const heads = isHistogram ? histogramHeads(name, row, labels) : [`${name}${labelText(labels)} `]
-    return { first: metricIndex(thread.owner, source, index), isHistogram, heads: heads.map(encodeUtf8) }
+    return { first: metricIndex(thread.owner, name, index), isHistogram, heads: heads.map(encodeUtf8) }
   })
 }
 

@@ -47,7 +47,6 @@ export function checkFrontEnd({ frontEnd, tlsClientCaFile }: BrokerConfig): void
   if (frontEnd === 'uws' && tlsClientCaFile !== '') throw uwsRefusal()
 }
 
-/** `socketThreads` asks for sockets off the main thread, which only `ws` can give away. */
-export function wantedFrontEnd({ frontEnd, socketThreads }: BrokerConfig): 'auto' | 'uws' | 'ws' {
-  return frontEnd === 'auto' && socketThreads > 0 ? 'ws' : (frontEnd as 'auto' | 'uws' | 'ws')
+export function wantedFrontEnd({ frontEnd }: BrokerConfig): 'auto' | 'uws' | 'ws' {
+  return frontEnd as 'auto' | 'uws' | 'ws'
 }

@@ -32,6 +32,7 @@ describe('loadConfig', () => {
     ['a port out of range', 'brokerId: 0\nport: 70000\n', 'broker.yaml:2:7: port is 70000; expected 0 to 65535'],
     ['a text where a number belongs', 'port: "high"\n', 'broker.yaml:1:7: port is "high"; expected 0 to 65535'],
     ['an unknown key, with the nearest', 'datafolder: ./x\n', 'datafolder is unknown; did you mean dataFolder?'],
+    ['a key that an earlier release had', 'socketThreads: 2\n', 'broker.yaml:1:1: socketThreads is unknown'],
     ['a word that is no choice', 'frontEnd: nginx\n', 'broker.yaml:1:11: frontEnd is "nginx"; expected auto, uws, ws'],
     ['a flag that is no flag', 'allowInsecure: 1\n', 'allowInsecure is 1; expected true or false'],
     ['a single text for a list', 'allowedHosts: a\n', 'allowedHosts is "a"; expected a list of strings'],

@@ -111,22 +111,6 @@ describe('renderPrometheus', () => {
     expect(text).not.to.contain('undefined')
   })
 
-  it('returns a renamed metric under both names, from one observation', () => {
-    const memory = createMetricsMemory('shard')
-    const writer = new MetricsWriter(memory, 'shard')
-    writer.observe(writer.index('streambus_sync_task_seconds', 1), 0.5)
-    writer.publish(0)
-    const lines = Buffer.from(renderPrometheus([{ owner: 'shard', reader: new MetricsReader(memory), shard: 2 }], []))
-      .toString()
-      .split('\n')
-    expect(lines).to.include.members([
-      '# TYPE streambus_sync_errand_seconds histogram',
-      'streambus_sync_task_seconds_count{task="folder",shard="2"} 1',
-      'streambus_sync_errand_seconds_count{errand="folder",shard="2"} 1',
-      'streambus_sync_errand_seconds_bucket{errand="folder",shard="2",le="0.5"} 1',
-    ])
-  })
-
   it('adds what front ends in threads of their own have counted, also after one has followed another', () => {
     const main = createMetricsMemory('main')
     const other = createMetricsMemory('frontEnd')
