@@ -11,7 +11,6 @@
 import type { Uuid } from '#core/base/bytes/uuid.js'
 import { queueSettingIn } from '#core/base/config/topic-config.js'
 import type { PointRef, RegionImage } from '#core/cluster/metadata/archive-image.js'
-import { hasLevel9 } from '#core/cluster/metadata/feature-level.js'
 import { isAuditTopic } from '#core/cluster/metadata/internal-topics.js'
 import type { MetadataImage, TopicImage } from '#core/cluster/metadata/metadata-image.js'
 import type { TableName } from '#core/cluster/metadata/rows.js'
@@ -241,9 +240,9 @@ export function isArchived({ name, isInternal, configs }: TopicImage): boolean {
   return isInternal === true ? name === groupsTopicName : configs['backup.enable'] !== 'false'
 }
 
-/** The topics of a point. An older archivist would drop the audit topic, and its leader would upload it for ever. */
+/** The topics of a point. */
 export function archivedTopicsOf(image: MetadataImage): TopicImage[] {
-  return image.topics.filter((topic) => isArchived(topic) || (isAuditTopic(topic) && hasLevel9(image)))
+  return image.topics.filter((topic) => isArchived(topic) || isAuditTopic(topic))
 }
 
 /** The name of a topic's copy if the operator gives none. Audit entries stay apart from this cluster's own. */

@@ -5,7 +5,7 @@
  */
 import type { BrokerConfig } from '#core/base/config/broker-config.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
-import { checkFeatureLevel, inKnownSpelling, inRequiredVersion } from '#core/cluster/metadata/feature-level.js'
+import { inRequiredVersion } from '#core/cluster/metadata/feature-level.js'
 import type { MetadataCommand } from '#core/cluster/metadata/metadata-command.js'
 import type { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
 import type { CommandValue } from '#core/cluster/metadata/metadata-state.js'
@@ -48,8 +48,7 @@ export class MetadataChanges {
     const { partitionLimit } = this
     const { config, shardCount, propose } = this.options
     const image = this.options.image()
-    const command = inRequiredVersion(inKnownSpelling(image, given))
-    checkFeatureLevel(image, command)
+    const command = inRequiredVersion(given)
     checkArchiveSetting(config, command)
     if (command.type === 'changeRows') checkClusterSettings(config, command.changes)
     checkBatchLimit({ config, shardCount, image }, command)

@@ -226,18 +226,14 @@ describe('links between brokers', () => {
     await until('the refusal', () => two.refusals[0]?.reason === 'it is too old' && !two.sees(1))
   })
 
-  it('send the cause of a refusal only to a broker that can read it', async () => {
+  it('send the cause of a refusal, or else plain text that every release can read', async () => {
     const [one, wrong] = await Promise.all([start(1), start(2, { clusterSecret: 'another long secret' })])
     wrong.peers.dial([one.address])
     await until('the refusal', () => wrong.refusals.length > 0)
     expect(wrong.refusals[0]!.cause).to.equal('wrong secret')
-    const kinds = []
-    for (const more of ['', ',"readsCauses":true']) {
-      const received = await stranger(one, frame(Kind.greeting, `{"oldest":9,"newest":9,"lane":0${more}}`)).closed
-      // The frame's length may be one byte that isn't UTF-8. It still decodes to one character.
-      kinds.push(received.charCodeAt(4))
-    }
-    expect(kinds).to.deep.equal([Kind.refusal, Kind.refusalWithCause])
+    const received = await stranger(one, frame(Kind.greeting, '{"oldest":9,"newest":9,"lane":0}')).closed
+    // The frame's length may be one byte that isn't UTF-8. It still decodes to one character.
+    expect(received.charCodeAt(4)).to.equal(Kind.refusal)
   })
 
   it('say why a registered broker is not reached, until it is', async () => {

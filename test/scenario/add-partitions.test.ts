@@ -3,8 +3,6 @@
  * Runs on: the test process. Touches: a broker with a temporary folder.
  */
 import { expect } from 'chai'
-import { checkFeatureLevel, inKnownSpelling } from '#core/cluster/metadata/feature-level.js'
-import { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
 import { type Broker, startBroker } from '#src/broker/start-broker.js'
 import { type Client, connect } from '#src/client/index.js'
 
@@ -51,28 +49,5 @@ describe('adding partitions', () => {
     expect(await refusal('none', 2)).to.equal('UNKNOWN_TOPIC_OR_PARTITION')
     await client.admin().alterTopicConfig('between', { 'key.index': 'latest' })
     expect(await refusal('between', 2)).to.equal('INVALID_PARTITIONS')
-  })
-
-  it('waits, like new settings, until every broker of a cluster is upgraded', () => {
-    const image = MetadataImage.empty(broker.clusterId)
-    const cluster = { slotCount: 1, featureLevel: 1, placementVersion: 0, nextCopyNumber: 1, sets: [] }
-    image.apply({
-      previousVersion: 0,
-      version: 1,
-      cluster,
-      broker: { brokerId: 7, host: 'h', port: 1, incarnation: '' },
-    })
-    const topic = { version: 1, name: 'orders' } as const
-    const alter = (configs: Record<string, string>) => () =>
-      checkFeatureLevel(image, { type: 'alterTopicConfig', ...topic, configs })
-    expect(() => checkFeatureLevel(image, { type: 'addPartitions', ...topic, partitions: 2 })).to.throw('broker 7')
-    expect(alter({ 'cleanup.policy': 'compact' })).to.throw('broker 7')
-    expect(alter({ migrating: 'true' })).to.throw('a migration needs release 0.9')
-    expect(alter({ 'message.timestamp.type': 'LogAppendTime' })).to.throw('needs release 0.10')
-    const both = { type: 'alterTopicConfig', ...topic, configs: { 'cleanup.policy': 'delete,compact' } } as const
-    expect(inKnownSpelling(image, both)).to.deep.include({ configs: { 'cleanup.policy': 'compact,delete' } })
-    expect(alter({ 'delete.retention.ms': '-1' })).to.throw('needs release 0.10')
-    expect(alter({ 'flush.ms': '0' })).to.throw('broker 7')
-    expect(alter({ 'flush.ms': '1', 'cleanup.policy': 'delete' })).not.to.throw()
   })
 })

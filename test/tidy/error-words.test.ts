@@ -12,7 +12,6 @@ const searchesWords = new RegExp(
 
 /** Files that may search the text of an error, each with its reason. */
 const allowed: Readonly<Record<string, string>> = {
-  'native-free-core/base/errors/released-words.ts': 'It finds the reasons in the errors of old brokers.',
   'native-free-core/base/errors/streambus-error.ts': 'It removes a repeated remedy.',
   'console/parts/notice.tsx': 'It removes a repeated remedy.',
   'console/cluster/cluster.tsx': 'It shows the command in a remedy as code.',

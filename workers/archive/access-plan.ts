@@ -10,7 +10,6 @@ import { type StoredCatalog, summaryOf } from '#core/archive/catalog.js'
 import { isSettingAmong, machineSettings, ownSettings } from '#core/archive/access-entries.js'
 import { restoreCommand } from '#core/archive/restore-request.js'
 import type { RestoreJob } from '#core/cluster/metadata/archive-image.js'
-import { requireLevel } from '#core/cluster/metadata/feature-level.js'
 import type { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
 import { keyOf, type RowChange, tableNames, type UserRow } from '#core/cluster/metadata/rows.js'
 import type { ArchiveHost } from './host.js'
@@ -63,7 +62,6 @@ export async function planAccess(
       `To replace them, run ${replacingCommand}. To leave them as they are, run ${keepingCommand}`,
     )
   }
-  requireLevel(host.image(), 6, `restoring ${subject}`)
   // Of a joined catalog, they are those of its whole point.
   const rows = { point: name.split('+')[0]!, isTakeOver: takeOver }
   const all = await changesTo(host, objects, head)

@@ -6,7 +6,6 @@
 import type { PointLink, StoredCatalog } from '#core/archive/catalog.js'
 import { withReason } from '#core/base/errors/error-reasons.js'
 import type { PointRef } from '#core/cluster/metadata/archive-image.js'
-import { requireLevel } from '#core/cluster/metadata/feature-level.js'
 import type { Archives } from './archives.js'
 import { fenceIfTakenOver } from './fencing.js'
 import type { ArchiveHost } from './host.js'
@@ -36,7 +35,6 @@ export class Ownership {
   async open(): Promise<OpenedArchive> {
     const { host, archives } = this
     const { own } = archives
-    requireLevel(host.image(), 5, 'the archive')
     const point = host.image().archive?.point
     const known = await own.owner()
     if (point === undefined) return { owner: await this.begin(known), noted: undefined }

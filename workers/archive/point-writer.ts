@@ -76,7 +76,7 @@ interface Round extends OpenedArchive {
   readonly results: Results
   readonly wasClosed: boolean
   /** The keys with which the brokers have encrypted their uploads. */
-  readonly keyIds: readonly (string | undefined)[]
+  readonly keyIds: readonly string[]
   /** The topics that were being restored when the cut began. */
   readonly restoring: readonly Uuid[]
 }

@@ -18,7 +18,7 @@ import { copyNameOf, restoreCommand } from '#core/archive/restore-request.js'
 import type { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { roleText } from '#core/cluster/metadata/archive-commands.js'
 import { type RegionImage, regionOf, type RestoreJob } from '#core/cluster/metadata/archive-image.js'
-import { hasLevel9, hasLevel10 } from '#core/cluster/metadata/feature-level.js'
+import { hasLevel10 } from '#core/cluster/metadata/feature-level.js'
 import { auditTopicName, isAuditTopic } from '#core/cluster/metadata/internal-topics.js'
 import { planAccess } from './access-plan.js'
 import type { Archives } from './archives.js'
@@ -219,7 +219,7 @@ export class RestorePlanner {
   private auditsOf(chosen: StoredCatalog, latest: StoredCatalog, plans: readonly TopicPlan[]) {
     const image = this.host.image()
     const numbers = new Map<string, number>()
-    for (const { head, topics } of hasLevel9(image) ? [chosen, latest] : [])
+    for (const { head, topics } of [chosen, latest])
       for (const topic of [...topics.values()].filter(isAuditTopic)) numbers.set(restoredNameOf(topic), head.number)
     const isFree = (name: string): boolean =>
       image.topicByName(name) === undefined && plans.every(({ planned }) => planned.as !== name)
@@ -230,7 +230,7 @@ export class RestorePlanner {
   private checkNotEmpty(plans: readonly TopicPlan[], chosen: StoredCatalog, latest: StoredCatalog): void {
     const { request } = this
     const { number } = chosen.head
-    const empty = plans.filter(({ planned }) => planned.count!.records === 0)
+    const empty = plans.filter(({ planned }) => planned.count.records === 0)
     const avoidable = empty.find(({ fuller }) => fuller.length > 0)
     if (request.topics !== undefined && request.at === undefined && avoidable !== undefined) {
       const {
@@ -266,7 +266,7 @@ export class RestorePlanner {
         return `Note that ${what}. To keep a copy, run ${command} afterwards.`
       })
     const missingShareOf = ({ planned, fuller }: TopicPlan): number =>
-      1 - planned.count!.records / Math.max(1, ...fuller.map(({ count }) => count.records))
+      1 - planned.count.records / Math.max(1, ...fuller.map(({ count }) => count.records))
     const fewer = plans
       .toSorted((one, other) => missingShareOf(other) - missingShareOf(one))
       .flatMap(({ planned: { name, count }, fuller }) =>
@@ -274,7 +274,7 @@ export class RestorePlanner {
           .slice(0, 3)
           .map(
             (held) =>
-              `This restores ${recordsText(count!)}, but point ${held.point} has ${held.what}. ` +
+              `This restores ${recordsText(count)}, but point ${held.point} has ${held.what}. ` +
               this.wayTo(tools, name, held),
           ),
       )

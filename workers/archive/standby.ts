@@ -371,14 +371,7 @@ export class Standby {
     const queues = new QueueRestore(host, objects, catalog, revision)
     await queues.dropOthers()
     const kept = await restoreOffsets(host, objects, catalog, targets)
-    await dropOtherOffsets(host, kept).catch((error: unknown) => {
-      // Only a coordinator of 0.18 or earlier refuses this, and an unfinished upgrade must not stop a promotion.
-      if (StreamBusError.from(error).name !== 'NOT_PRIMARY') throw error
-      host.log(
-        'warn',
-        'archive: groups that the other region has deleted may be back, because a broker is not upgraded',
-      )
-    })
+    await dropOtherOffsets(host, kept)
     await queues.restore(targets, 'all')
   }
 

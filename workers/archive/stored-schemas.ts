@@ -5,7 +5,6 @@
 import type { PointHead, StoredTable } from '#core/archive/catalog.js'
 import type { RestoreRequest } from '#core/archive/archive-api.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
-import { requireLevel } from '#core/cluster/metadata/feature-level.js'
 import { hasRegistry } from '#core/cluster/metadata/internal-topics.js'
 import type { RegistryRow } from '#core/wire/schemas/registry-rows.js'
 import type { ArchiveHost } from './host.js'
@@ -39,7 +38,6 @@ export async function restoreSchemas(
   const name = head.tables?.schemas?.name
   if (name === undefined || topics?.length === 0) return []
   const isLossy = head.clusterId !== host.image().clusterId
-  requireLevel(host.image(), 7, 'restoring schemas')
   const rows = await objects.json<RegistryRow[]>(name).catch((error: unknown) => {
     if (StreamBusError.from(error).name !== 'ARCHIVE_DAMAGED') throw error
   })

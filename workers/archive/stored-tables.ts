@@ -6,7 +6,6 @@ import type { ArchiveProblem } from '#core/archive/archive-api.js'
 import { type PointHead, type StoredTable, type StoredTables, tableObjectsOf } from '#core/archive/catalog.js'
 import { changesTowards, isSettingAmong, type AccessEntryLists } from '#core/archive/access-entries.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
-import { hasLevel6 } from '#core/cluster/metadata/feature-level.js'
 import { inCommands } from '#core/cluster/metadata/row-commands.js'
 import type { RowTable } from '#core/cluster/metadata/row-tables.js'
 import { keyOf, type RowChange, type RowOf, type TableName, tableNames } from '#core/cluster/metadata/rows.js'
@@ -60,7 +59,6 @@ export async function storeTables(
   const image = host.image()
   // Another takeover would read the newest point, so it must keep the old cluster's entries until they are restored.
   if (image.archive?.restore?.rows?.isTakeOver === true) return parent?.tables
-  if (!hasLevel6(image)) return undefined
   const store = async (table: TableName): Promise<[TableName, StoredTable]> => {
     const rows = image.rows[table]
     const [facts, before] = [{ count: rows.size, digest: digestOf(rows) }, reusableTable(parent, table)]

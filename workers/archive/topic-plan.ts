@@ -19,7 +19,6 @@ import { isTiered } from '#core/base/config/topic-config.js'
 import { checkTopicKind } from '#core/base/config/topic-kind.js'
 import { checkTiering } from '#core/base/config/topic-tiering.js'
 import type { StreamBusError } from '#core/base/errors/streambus-error.js'
-import { requireLevel } from '#core/cluster/metadata/feature-level.js'
 import { isAuditTopic } from '#core/cluster/metadata/internal-topics.js'
 import { checkCommand } from '#core/cluster/metadata/metadata-command.js'
 import type { TopicImage } from '#core/cluster/metadata/metadata-image.js'
@@ -83,7 +82,6 @@ export async function planTopic(tools: PlanTools, source: Source): Promise<Topic
   const { as = restoredNameOf(topic), replace = false, from } = request
   const [image, changes] = [host.image(), configsFor(request, topic.name)]
   const { partitions, replicationFactor, configs } = shapeOf(image, topic, changes)
-  if (isAuditTopic(topic)) requireLevel(image, 9, 'restoring audit entries')
   checkCommand(creationOf(host, topic, { name: as, configs: changes, keepsId: false, archive: {} }))
   checkTopicKind(as, configs, topic.configs)
   checkTiering(as, configs)

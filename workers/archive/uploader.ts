@@ -47,15 +47,15 @@ export interface UploadCall {
   readonly parent: string
   readonly number: number
   readonly timeMs: number
-  /** See RoundOptions. Brokers of 0.18 and earlier ignore it. */
+  /** See RoundOptions. */
   readonly closesTails?: boolean | undefined
 }
 
 export interface UploadResult {
   readonly partitions: readonly PartitionResult[]
   readonly problems: readonly ArchiveProblem[]
-  /** The key of its uploads. Brokers of 0.18 and earlier don't send it. */
-  readonly keyId?: string | undefined
+  /** The key of its uploads. */
+  readonly keyId: string
 }
 
 interface CutPlace extends CutPartition {

@@ -7,8 +7,6 @@
 import { errorTable } from '#core/base/errors/error-table.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import * as kafka from '#core/wire/kafka/messages.generated.js'
-import { hasLevel8, hasTransactions } from '#core/cluster/metadata/feature-level.js'
-import type { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
 import { createAcls, deleteAcls, describeAcls } from './access/acls.js'
 import { alterUserScramCredentials, describeUserScramCredentials } from './access/passwords.js'
 import { alterClientQuotas, describeClientQuotas } from './access/quotas.js'
@@ -35,11 +33,7 @@ import {
 import { addOffsetsToTxn, addPartitionsToTxn, endTxn, txnOffsetCommit } from './transactions/producing.js'
 
 const apiVersions = listenerApi(kafka.apiVersionsMessage, {
-  handle(_, { broker }) {
-    const image = broker.image()
-    const apis = hasLevel8(image) ? apiTable : apiTable.filter((api) => !shareApis.includes(api))
-    return { ...versionsOf(apis), ...featuresOf(image) }
-  },
+  handle: (): kafka.ApiVersionsResponse => ({ ...versionsOf(apiTable), ...features() }),
 })
 
 /** Answers a newer client in the format of version 0, with the versions that it may try. */
@@ -84,9 +78,8 @@ export function apiFor(key: number, version: number): ListenerApi {
 }
 
 /** Clients use a new epoch for each transaction (KIP-890) only if they find the feature of transactions. */
-function featuresOf(image: MetadataImage): Partial<kafka.ApiVersionsResponse> {
-  if (!hasTransactions(image)) return {}
-  const levels = Object.entries({ 'transaction.version': 2, ...(hasLevel8(image) && { 'share.version': 1 }) })
+function features(): Partial<kafka.ApiVersionsResponse> {
+  const levels = Object.entries({ 'transaction.version': 2, 'share.version': 1 })
   return {
     supportedFeatures: levels.map(([name, level]) => ({ name, minVersion: 1, maxVersion: level })),
     // Clients keep the features with the highest epoch.

@@ -37,8 +37,6 @@ export class Connection {
   via: number | undefined
   /** Set by the handshake. */
   prover: Prover | undefined
-  /** Whether the other side's greeting says that it knows `Kind.refusalWithCause`. */
-  readsCauses = false
   /** Both ends have the same id, and count frames from the end of the handshake. */
   id = 0
   sentFrames = 0

@@ -12,7 +12,6 @@
 import { createHash, createHmac, randomBytes, timingSafeEqual } from 'node:crypto'
 import type { TLSSocket } from 'node:tls'
 import { peerLimits } from '#core/base/config/peer-limits.js'
-import { wrongSecretWords } from '#core/base/errors/released-words.js'
 import type { PeerIdentity, Refusal, RefusalCause } from '#core/threads/mailbox/peer-messages.js'
 import type { Connection, Prover } from './connection.js'
 import { isRefusal } from './refusal-frames.js'
@@ -23,8 +22,6 @@ export interface Introduction extends PeerIdentity {
   readonly processId: string
   /** Increases with each change of the identity. */
   readonly revision: number
-  /** Whether the broker supports heartbeats and relays, as releases from 0.11 on do. */
-  readonly canRelay: boolean
 }
 
 export interface HandshakeHost {
@@ -43,9 +40,9 @@ export type OnAdmitted = (other: Introduction, lane: number) => void
 export const macBytes = 32
 
 export function introductionIn(body: Buffer): Introduction | undefined {
-  const { brokerId, processId, revision, identity, canRelay } = objectIn(body)
+  const { brokerId, processId, revision, identity } = objectIn(body)
   if (!isCount(brokerId) || !isCount(revision) || typeof processId !== 'string') return undefined
-  return { brokerId, processId, revision, identity, canRelay: canRelay === true }
+  return { brokerId, processId, revision, identity }
 }
 
 function isCount(value: unknown): value is number {
@@ -78,6 +75,7 @@ export class Handshake {
   greet(lane: number): void {
     const { brokerId } = this.host.self
     const challenge = randomBytes(32).toString('hex')
+    // Releases 0.26 to 0.28 send the cause of a refusal only if the greeting has `readsCauses`.
     const body = jsonBytes({ ...peerProtocol, brokerId, lane, challenge, readsCauses: true })
     this.lane = lane
     this.note(body)
@@ -95,8 +93,7 @@ export class Handshake {
   }
 
   private onGreeting(body: Buffer): void {
-    const { oldest, newest, lane, readsCauses } = objectIn(body)
-    this.connection.readsCauses = readsCauses === true
+    const { oldest, newest, lane } = objectIn(body)
     if (!isCount(oldest) || !isCount(newest)) return this.connection.close('MALFORMED')
     if (oldest > peerProtocol.newest || newest < peerProtocol.oldest) {
       return this.refuse(
@@ -128,7 +125,7 @@ export class Handshake {
     const secret = accepted.find((one) => timingSafeEqual(body.subarray(0, macBytes), macOf(one, text)))
     if (secret === undefined) {
       const remedy = 'Give all brokers the same one, and let no proxy end TLS between them'
-      return this.refuse(`${wrongSecretWords}. ${remedy}`, 'wrong secret')
+      return this.refuse(`clusterSecret differs. ${remedy}`, 'wrong secret')
     }
     this.secret = secret
     this.other = introductionIn(body.subarray(macBytes))

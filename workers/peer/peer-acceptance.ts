@@ -13,7 +13,8 @@ import { Warnings } from './warnings.js'
 export class Admission implements HandshakeHost {
   secrets: readonly string[]
   readonly warnings: Warnings
-  self: Introduction
+  /** Releases 0.26 to 0.28 send heartbeats only to a broker that announces `canRelay`. */
+  self: Introduction & { readonly canRelay: true }
   /** Kept separate, so that unauthenticated peers can't crowd out warnings about brokers. */
   private readonly strangerWarnings: Warnings
   private readonly peers: ReadonlyMap<number, Peer>
@@ -63,7 +64,7 @@ export class Admission implements HandshakeHost {
   }
 
   wasRefused(connection: Connection, other: Introduction | undefined, kind: number, body: Buffer): void {
-    const { text: reason, cause } = refusalIn(kind, body, this.self.brokerId)
+    const { text: reason, cause } = refusalIn(kind, body)
     const who = { brokerId: other?.brokerId ?? -1, identity: other?.identity, isAuthenticated: other !== undefined }
     this.warnings.warn(`${nameOf(connection, other)} refuses this broker: ${reason}`)
     this.say({ kind: 'refused', refusal: { ...who, address: connection.address, reason, cause } })

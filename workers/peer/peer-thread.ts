@@ -151,7 +151,7 @@ export class PeerThread implements DiallerHost, PeerHost {
     if (peer?.introduction.processId !== processId || peer.via !== undefined) return
     this.reportEnd(brokerId)
     const body = jsonBytes({ processId })
-    for (const other of this.peers.values()) if (other.canRelay) other.send(Lane.control, Kind.ended, body)
+    for (const other of this.peers.values()) other.send(Lane.control, Kind.ended, body)
   }
 
   faultChanged(address: string, fault: LinkFault | undefined): void {

@@ -23,7 +23,6 @@ const reportMs = 2000
 
 export class Peer implements RouteOwner {
   readonly brokerId: number
-  readonly canRelay: boolean
   readonly direct: Route
   introduction: Introduction
   /** The endpoint at which this broker last dialled the peer successfully. */
@@ -40,7 +39,6 @@ export class Peer implements RouteOwner {
 
   constructor(introduction: Introduction, host: PeerHost) {
     this.brokerId = introduction.brokerId
-    this.canRelay = introduction.canRelay
     this.introduction = introduction
     this.host = host
     this.direct = new Route(undefined, this, host, host.faults.of(this.brokerId))

@@ -2,7 +2,6 @@
  * The frames with which one broker refuses another.
  * Runs on: peer worker. Touches: the connection that is refused.
  */
-import { isBan, isWrongSecret } from '#core/base/errors/released-words.js'
 import { visibleInLine } from '#core/base/text/safe-text.js'
 import type { Refusal, RefusalCause } from '#core/threads/mailbox/peer-messages.js'
 import type { Connection } from './connection.js'
@@ -16,16 +15,15 @@ export function isRefusal(kind: number): boolean {
   return kind === Kind.refusal || kind === Kind.refusalWithCause
 }
 
-export function sendRefusal(connection: Pick<Connection, 'send' | 'readsCauses'>, { text, cause }: Refusal): void {
+/** A refusal without a special cause is plain text, so that a broker that is too old can log it too. */
+export function sendRefusal(connection: Pick<Connection, 'send'>, { text, cause }: Refusal): void {
   const bytes = Buffer.from(text).subarray(0, longestTextBytes)
-  if (connection.readsCauses) connection.send(Kind.refusalWithCause, Buffer.from([causes.indexOf(cause), ...bytes]))
-  else connection.send(Kind.refusal, bytes)
+  if (cause === 'other') connection.send(Kind.refusal, bytes)
+  else connection.send(Kind.refusalWithCause, Buffer.from([causes.indexOf(cause), ...bytes]))
 }
 
-export function refusalIn(kind: number, body: Buffer, ownBrokerId: number): Refusal {
+export function refusalIn(kind: number, body: Buffer): Refusal {
   const textAt = kind === Kind.refusal ? 0 : 1
   const text = visibleInLine(body.toString('utf8', textAt, textAt + longestTextBytes))
-  if (kind === Kind.refusalWithCause) return { text, cause: causes[body[0] ?? 0] ?? 'other' }
-  // Releases up to 0.20 send only words.
-  return { text, cause: isBan(text, ownBrokerId) ? 'ban' : isWrongSecret(text) ? 'wrong secret' : 'other' }
+  return { text, cause: (kind === Kind.refusalWithCause && causes[body[0] ?? 0]) || 'other' }
 }

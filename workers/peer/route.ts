@@ -22,8 +22,6 @@ export interface RouteHost {
 }
 
 export interface RouteOwner {
-  /** False for a release before 0.11, which answers pings and expects keep-alives instead of heartbeats. */
-  readonly canRelay: boolean
   /** The body is valid only during the call. */
   received(connection: Connection, lane: number, kind: number, body: Buffer): void
   healthChanged(route: Route): void
@@ -136,7 +134,7 @@ export class Route {
     this.review()
     if (nowMs % measureMs === 0) this.measure()
     if (nowMs % heartbeatMs === 0 || this.health === 'failed') this.beat()
-    else if (this.owner.canRelay) this.send(Lane.control, Kind.alive, noBytes)
+    else this.send(Lane.control, Kind.alive, noBytes)
   }
 
   close(code: string): void {
@@ -150,7 +148,6 @@ export class Route {
   private watch(laneConnection: LaneConnection): void {
     const { connection } = laneConnection
     const { nowMs, silenceMs } = this.host
-    const { canRelay } = this.owner
     const isStalled =
       laneConnection.isProved &&
       laneConnection.owedFrames > connection.receivedFrames &&
@@ -158,9 +155,9 @@ export class Route {
     laneConnection.stalledMs = isStalled ? laneConnection.stalledMs + tickMs : 0
     laneConnection.reads = connection.reads
     // Heartbeats vouch for a proved connection, so it may be silent.
-    const isVouchedFor = canRelay && laneConnection.isProved
+    const isVouchedFor = laneConnection.isProved
     // Counting starts only when the connection loses its proof, which already takes a second of silence.
-    const limitMs = canRelay ? silenceMs - downAfterMs : silenceMs
+    const limitMs = silenceMs - downAfterMs
     if (!isVouchedFor && connection.tick() * tickMs > limitMs) return connection.close('SILENT')
     const isAwaited = !isVouchedFor || this.health === 'failed'
     if (isAwaited && nowMs % keepAliveMs === 0) connection.send(Kind.keepAlive, noBytes)
@@ -251,7 +248,6 @@ export class Route {
       laneConnection.listedMs = this.host.nowMs
       return this.review()
     }
-    if (!this.owner.canRelay) this.takeHeartbeat(laneConnection.connection, { isSound: true, sent: [] })
     this.owner.measured(this)
   }
 
@@ -263,7 +259,7 @@ export class Route {
     this.verdict.beat(heartbeat.isSound, nowMs)
     for (const laneConnection of this.laneConnections) {
       laneConnection.owedFrames = sent.get(laneConnection.connection.id) ?? 0
-      if (sent.has(laneConnection.connection.id) || !this.owner.canRelay) laneConnection.listedMs = nowMs
+      if (sent.has(laneConnection.connection.id)) laneConnection.listedMs = nowMs
       // The other broker has closed this connection, but the close never arrived.
       else if (laneConnection.isProved && nowMs - laneConnection.listedMs > suspectAfterMs)
         laneConnection.connection.close('STUCK')
@@ -275,7 +271,6 @@ export class Route {
 
   private beat(): void {
     if (this.chosen[Lane.control] === undefined) return
-    if (!this.owner.canRelay) return this.send(Lane.control, Kind.ping, pingOf(pingBytes))
     const reaches = this.host.reaches === this.sentReaches ? undefined : this.host.reaches
     const sent = this.laneConnections.map(({ connection }) => [connection.id, connection.sentFrames] as const)
     const heartbeat: Heartbeat = { isSound: this.verdict.isSound, sent, reaches }

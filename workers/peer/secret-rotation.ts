@@ -3,7 +3,7 @@
  * Runs on: peer worker. Touches: admitted connections.
  *
  * Each side repeats its proof of the handshake for every secret that it has. Reconnecting instead would fail the
- * forwarded requests under way. A release before 0.16 ignores the frame, and keeps the secret of its handshake.
+ * forwarded requests under way.
  */
 import { timingSafeEqual } from 'node:crypto'
 import type { SendToMain } from './channel-relay.js'

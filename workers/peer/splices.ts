@@ -22,7 +22,7 @@ interface End {
 
 /** Whether a relay can begin or end at that broker. */
 export function canRelayTo(peer: Peer): boolean {
-  return peer.canRelay && peer.endpoint !== undefined && peer.direct.health === 'good'
+  return peer.endpoint !== undefined && peer.direct.health === 'good'
 }
 
 export class Splices {

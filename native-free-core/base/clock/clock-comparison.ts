@@ -43,8 +43,6 @@ export class ClockComparison {
   private readonly brokerId: number
   private readonly clock: BrokerClock
   private readonly readings = new Map<number, Reading>()
-  /** Brokers of releases before 0.11, which have no vote. */
-  private readonly silent = new Set<number>()
   private agreed = Number.NaN
   private ownOffsetMs: number
   private jumpedMs = Number.NEGATIVE_INFINITY
@@ -64,7 +62,6 @@ export class ClockComparison {
   /** `askedMs` comes from the steady clock. */
   take(from: number, answer: ClockAnswer, askedMs: number): void {
     const roundTripMs = this.clock.machine.steadyMs() - askedMs
-    this.silent.delete(from)
     if (roundTripMs > longestRoundTripMs || askedMs < this.jumpedMs) return
     const offsetOf = (timeMs = Number.NaN) => timeMs - (askedMs + roundTripMs / 2)
     const { wallMs, agreedMs, trustedMs } = answer
@@ -76,24 +73,19 @@ export class ClockComparison {
     })
   }
 
-  /** The broker runs a release that doesn't compare clocks. */
-  excuse(brokerId: number): void {
-    this.silent.add(brokerId)
-  }
-
   /** Drops the reading of a broker that is down, because it may return with a different clock. */
   forget(brokerId: number): void {
     this.readings.delete(brokerId)
   }
 
   hasHeard(brokerId: number): boolean {
-    return this.readings.has(brokerId) || this.silent.has(brokerId)
+    return this.readings.has(brokerId)
   }
 
   /** Call it after each answer, and about once a second. */
   decide(brokerIds: readonly number[]): void {
     this.dropOldReadings(brokerIds)
-    const voterCount = 1 + brokerIds.filter((id) => id !== this.brokerId && !this.silent.has(id)).length
+    const voterCount = 1 + brokerIds.filter((id) => id !== this.brokerId).length
     const readings = [...this.readings.values()]
     this.agreed = voterCount === 1 ? Number.NaN : this.agreedAmong(readings, voterCount)
     const isConfirmed = voterCount === 1 || !Number.isNaN(this.agreed)

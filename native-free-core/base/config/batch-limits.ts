@@ -10,8 +10,6 @@ const MiB = 1 << 20
 export const largestBatchBytes = 16 * MiB
 /** An upper bound on what any frame or journal entry adds to its batch. */
 export const batchWrappingBytes = 4096
-/** The journals of a cluster's brokers before release 0.10 may be too small for more. */
-export const largestBatchOfLevel3 = 4 * MiB - 128
 
 /** See Journal. */
 export interface JournalShape {

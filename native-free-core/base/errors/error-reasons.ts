@@ -37,8 +37,6 @@ export type ErrorReason =
   | 'SIGN_IN_POSTPONED'
   /** A limit on subscriptions is reached. The subject is the most that the reader could ever have under it. */
   | 'SUBSCRIPTION_LIMIT'
-  /** The other broker has no handler for a call, whose name is the subject. Only brokers get it. */
-  | 'UNKNOWN_CALL'
   /** Input seems to be text in the encoding that is the subject. It never leaves its thread. */
   | 'UNMARKED_ENCODING'
   | 'USER_DISABLED'

@@ -3,7 +3,7 @@
  * votes neither on metadata nor in any set.
  * Runs on: main. Touches: nothing.
  */
-import { banWords } from '#core/base/errors/released-words.js'
+import { oldestFeatureLevel, oldestRelease } from '#core/version.js'
 import { copyIdOf } from '../placement/cluster-image.js'
 import { type Registration, registrationShape, whyIdIsTaken } from '../metadata/broker-commands.js'
 import type { MetadataImage } from '../metadata/metadata-image.js'
@@ -42,15 +42,25 @@ export function refusalOf(peer: Identity, { own, image, voters }: AdmissionConte
       `${own.clusterId}. Check clusterPeers and dataFolder of both`
     )
   }
+  if (peer.featureLevel < oldestFeatureLevel) {
+    return (
+      `broker ${peer.brokerId} runs release ${peer.release}, but its peers need ${oldestRelease} or later. ` +
+      `Upgrade all brokers to ${oldestRelease} first, or stop them all and upgrade them together`
+    )
+  }
   if (image === undefined) return undefined
   const ban = whyBanned(peer, image, voters)
-  if (ban !== undefined) return banWords(peer.brokerId) + ban
+  if (ban !== undefined) return `broker ${peer.brokerId} can't take part in the cluster: ${ban}`
   return peer.state === 'empty' ? whyIdIsTaken(image.brokerById(peer.brokerId), peer) : undefined
 }
 
-/** Whether the refused broker must stop. One of another cluster goes on, because the fault may be this broker's. */
+/**
+ * Whether the refused broker must stop. One of another cluster goes on, because the fault may be this broker's. So does
+ * one that is too old, because otherwise the first upgraded broker would stop all the others.
+ */
 export function isBanned(peer: Identity, { own, image, voters }: AdmissionContext): boolean {
-  return !isOfOtherCluster(peer, own) && image !== undefined && whyBanned(peer, image, voters) !== undefined
+  if (isOfOtherCluster(peer, own) || peer.featureLevel < oldestFeatureLevel) return false
+  return image !== undefined && whyBanned(peer, image, voters) !== undefined
 }
 
 function isOfOtherCluster(peer: Identity, own: Identity): boolean {

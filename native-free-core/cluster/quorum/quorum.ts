@@ -9,7 +9,7 @@
  *  +------------------+------------------+- - - - - - - - -+
  *
  * A frame without a message is a leader's offer to go quiet, or a follower's acceptance. If `to` is 0, it is a
- * follower's wake-up call. Releases before 0.11 ignore both.
+ * follower's wake-up call.
  */
 import { readUint64LE, writeUint64LE } from '#core/base/bytes/int64.js'
 import { brokerOfCopy } from '../placement/cluster-image.js'

@@ -52,12 +52,12 @@ export interface FollowerStatus {
   readonly wish: (typeof leadershipPreferences)[number]
 }
 
-/** A leader's offer to stop ticking, or a follower's acceptance. Releases before 0.11 ignore it. */
+/** A leader's offer to stop ticking, or a follower's acceptance. */
 export interface Quiesce extends Omit<FollowerStatus, 'kind'> {
   readonly kind: 'quiesce'
 }
 
-/** From each copy to all others, now and then. Releases before 0.8 ignore it. */
+/** From each copy to all others, now and then. */
 export interface ExpiredTombstones {
   readonly kind: 'expired'
   readonly placementVersion: number

@@ -27,11 +27,11 @@ export interface FailingLink {
 }
 
 export interface BrokerReport {
-  /** Absent if no link is failing, or if the release is older than 0.11. */
+  /** Absent if no link is failing. */
   readonly failingLinks?: readonly FailingLink[] | undefined
   /** Absent if the broker has no Kafka listener. */
   readonly kafka?: KafkaAddresses | undefined
-  /** HOST:PORT for gRPC clients. Absent if gRPC is off, or if the release is older than 0.24. */
+  /** HOST:PORT for gRPC clients. Absent if gRPC is off. */
   readonly grpc?: string | undefined
   /** Present while the broker has two secrets: the brokers that have proved the same two, in the same order. */
   readonly sameSecretsAs?: readonly number[] | undefined

@@ -8,7 +8,7 @@ import type { LinkFault } from '../reports/peers.js'
 export interface ClusterDocument {
   /** -1 if the metadata has no leader. */
   readonly metadataLeader: number
-  /** The brokers that vote on the metadata. Absent if the release is older than 0.26. */
+  /** The brokers that vote on the metadata. */
   readonly metadataVoters?: readonly number[]
   readonly brokers: readonly BrokerStatus[]
   readonly sets: readonly SetStatus[]

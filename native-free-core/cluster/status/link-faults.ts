@@ -2,7 +2,6 @@
  * Combines the brokers' reports of failing links to find why a broker is silent, and which links are broken.
  * Runs on: main. Touches: nothing.
  */
-import { releaseVersion } from '#core/version.js'
 import type { BrokenLink } from './cluster-document.js'
 import type { ClusterState } from '../placement/cluster-state.js'
 import type { LinkFault } from '../reports/peers.js'
@@ -48,17 +47,13 @@ export function brokenLinksOf(state: ClusterState): BrokenLink[] {
   return [...pairs.values()]
 }
 
-/** Whether this broker or another one can reach it. Releases before 0.11 don't report which brokers they reach. */
+/** Whether this broker or another one can reach it. */
 function isRunning(state: ClusterState, brokerId: number): boolean {
   if (state.isUp(brokerId)) return true
   if (state.downForMs(brokerId) < reportedMs || faultOf(state, brokerId) === 'not running') return false
   return state.image.brokers.some((other) => {
     const report = state.reportOf(other.brokerId)
-    if (report === undefined || report.uptimeMs < settledMs || isBefore011(report.release)) return false
+    if (report === undefined || report.uptimeMs < settledMs) return false
     return (report.failingLinks ?? []).every((link) => link.brokerId !== brokerId)
   })
-}
-
-function isBefore011(release: string): boolean {
-  return release !== releaseVersion && /^0\.(\d|10)\./.test(release)
 }

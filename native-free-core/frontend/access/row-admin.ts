@@ -5,7 +5,6 @@
  */
 import { checkRegionOfAccessChanges } from '#core/archive/access-entries.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
-import { checkFeatureLevel } from '#core/cluster/metadata/feature-level.js'
 import { effectiveChanges, inCommands } from '#core/cluster/metadata/row-commands.js'
 import type { RowChange, TableName } from '#core/cluster/metadata/rows.js'
 import { audited, type Requester } from '../auth/audit.js'
@@ -109,7 +108,6 @@ export class RowAdmin {
     const [command, surplus] = inCommands(changes)
     if (surplus !== undefined) throw invalid(`${edits.length} changes take more than 63 KiB. Send fewer at a time.`)
     checkRegionOfAccessChanges(image, changes)
-    checkFeatureLevel(image, command!)
     return { command: command!, count: effectiveChanges(image.rows, changes).length }
   }
 

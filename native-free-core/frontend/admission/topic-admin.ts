@@ -9,7 +9,6 @@ import { keepingRecords } from '#core/base/config/topic-tables.js'
 import { withReason } from '#core/base/errors/error-reasons.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { auditRetentionChangeOf } from '#core/cluster/metadata/audit-retention.js'
-import { checkFeatureLevel } from '#core/cluster/metadata/feature-level.js'
 import { isAuditTopic } from '#core/cluster/metadata/internal-topics.js'
 import { checkCommand, encodeCommand, type MetadataCommand } from '#core/cluster/metadata/metadata-command.js'
 import { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
@@ -174,7 +173,6 @@ export class TopicAdmin {
   private validate(command: MetadataCommand): void {
     const { cluster, config, router } = this.context
     const image = cluster.image()
-    checkFeatureLevel(image, command)
     checkArchiveSetting(config, command)
     const result = new MetadataState(new MetadataImage(image)).apply(encodeCommand(command), image.version + 1)
     if (!result.ok) throw withReason(StreamBusError.fromCode(result.code, result.message), result)

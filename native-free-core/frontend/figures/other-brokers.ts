@@ -6,11 +6,10 @@
  * prefixes travel with the question, and the broker that answers applies the same rights. It has its own copy of the
  * ACLs, and doesn't answer while that is older than the caller's.
  */
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { BrokerReport } from '#core/cluster/reports/broker-report.js'
 import { isCount, isText, listOf, maybe, objectOf, oneOf, type Shape } from '#core/base/text/json-shape.js'
 import type { Peers } from '#core/cluster/reports/peers.js'
-import { StreamBusError } from '#core/base/errors/streambus-error.js'
-import { releaseVersion } from '#core/version.js'
 import type { FrontEndServices } from '../front-end-services.js'
 import { anonymous, Principal, type PrincipalFacts, roleNames } from '../auth/principal.js'
 
@@ -24,7 +23,7 @@ export interface BrokerQuery<Request = never, Answer = unknown> {
 
 export interface MissingBroker {
   readonly brokerId: number
-  readonly reason: 'down' | 'no answer' | 'older release'
+  readonly reason: 'down' | 'no answer'
 }
 
 export interface BrokerAnswers<Answer> {
@@ -38,7 +37,7 @@ export interface ClusterPeers {
   readonly peers: Pick<Peers, 'ask' | 'handle'>
   isUp(brokerId: number): boolean
   /** Returns undefined if the broker is down. */
-  reportOf(brokerId: number): Pick<BrokerReport, 'release' | 'uptimeMs'> | undefined
+  reportOf(brokerId: number): Pick<BrokerReport, 'uptimeMs'> | undefined
 }
 
 interface Envelope<Request> {
@@ -137,11 +136,7 @@ export class OtherBrokers {
       const answer = await clusterPeers.peers.ask(brokerId, subject, envelope, timeoutMs)
       // `isAnswer` checks what the type promises.
       return isAnswer(answer) ? { answer: answer as Answer } : 'no answer'
-    } catch (error) {
-      // A broker that is still starting doesn't know the subject either.
-      const isUnknown = StreamBusError.from(error).reason === 'UNKNOWN_CALL'
-      if (isUnknown && (clusterPeers.reportOf(brokerId)?.release ?? releaseVersion) !== releaseVersion)
-        return 'older release'
+    } catch {
       return clusterPeers.isUp(brokerId) ? 'no answer' : 'down'
     } finally {
       this.open.set(brokerId, this.open.get(brokerId)! - 1)

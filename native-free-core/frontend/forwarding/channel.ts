@@ -22,8 +22,6 @@ export interface ChannelHost {
   onDrain(): void
   /** Called for every message except answers and the channel's own. */
   onMessage(id: number, message: Message): void
-  /** Whether the other side understands MessageType.sender. */
-  namesSenders(): boolean
   readonly nowMs: () => number
 }
 
@@ -138,8 +136,7 @@ export class Channel {
   }
 
   private writeFor(sender: Sender, id: number, message: Message): void {
-    const isNamed = message.type !== MessageType.answer && this.host.namesSenders()
-    const name = isNamed ? this.names.messageFor(sender) : undefined
+    const name = message.type === MessageType.answer ? undefined : this.names.messageFor(sender)
     if (name !== undefined) this.write(0, name)
     this.write(id, message)
   }

@@ -26,7 +26,6 @@ import { routeKeyQuery } from './routed-keys.js'
 import { RoutedProduce } from './routed-produce.js'
 import { nobody, Routes } from './routes.js'
 import { coordinatorSenderOf, type Sender } from '../shards/sender.js'
-import { hasLevel6 } from '#core/cluster/metadata/feature-level.js'
 
 const throttled = errorTable.THROTTLING_QUOTA_EXCEEDED.code
 const heldIntervalMs = 50
@@ -196,7 +195,6 @@ export class Forwarding implements Forwarder {
       onReady: () => this.chooseChannels(),
       onMessage: (id, message) => adapter.take(id, message),
       onDrain: () => adapter.resume(),
-      namesSenders: () => hasLevel6(this.services.context.cluster.image()),
       nowMs: this.services.context.loop.nowMs,
     })
     const adapter = new ChannelAdapter(channel, this.services)

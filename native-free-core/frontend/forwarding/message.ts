@@ -9,8 +9,6 @@
  */
 import { copyBytes } from '#core/base/bytes/copy-bytes.js'
 import { decodeUtf8, encodeUtf8 } from '#core/base/bytes/utf8.js'
-import { withReason } from '#core/base/errors/error-reasons.js'
-import { reasonInReleasedWords } from '#core/base/errors/released-words.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { asDamagedGroups, damagedGroupsOf } from '#core/coordinators/common/damaged-groups.js'
 import type { ProduceOutcome } from '../shards/produce-target.js'
@@ -62,8 +60,8 @@ export function answerOf(code: number, first = -1, second = -1, bytes = noBytes)
   return messageOf(MessageType.answer, code, first, second, bytes)
 }
 
-/** `first` in an answer with an error's message. Releases up to 0.20 always send `unknown`. */
-const AnswerReason = { unknown: -1, none: 0, groupsDamaged: 1 } as const
+/** `first` in an answer with an error's message. */
+const AnswerReason = { none: 0, groupsDamaged: 1 } as const
 
 /** Its bytes are the error's message. With `groupsDamaged`, `second` is the number of the damaged partition. */
 export function errorAnswer(error: StreamBusError): Message {
@@ -74,7 +72,6 @@ export function errorAnswer(error: StreamBusError): Message {
 
 export function errorInAnswer({ subject: code, first, second, bytes }: Message): StreamBusError {
   const error = StreamBusError.fromCode(code, decodeUtf8(bytes, 0, bytes.length))
-  if (first === AnswerReason.unknown) return withReason(error, reasonInReleasedWords(error))
   return first === AnswerReason.groupsDamaged ? asDamagedGroups(error, second) : error
 }
 

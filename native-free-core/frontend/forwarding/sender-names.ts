@@ -1,5 +1,5 @@
 /**
- * Tells another broker whose requests follow, so that its gates see the real sender. This needs feature level 6.
+ * Tells another broker whose requests follow, so that its gates see the real sender.
  * Runs on: main. Touches: the thread's accounts.
  *
  * `first` is a number for the sender, `second` is a number for its account, and `bytes` is the principal's name.
@@ -48,31 +48,22 @@ interface RemoteSenderOptions<Remote> {
 /** The receiving end of `SenderNames`. */
 export class RemoteSenders<Remote extends { account: Account }> {
   private readonly options: RemoteSenderOptions<Remote>
-  /** Stands for all clients of a broker that names none. */
-  private readonly unnamed: Remote
-  private named: Remote | undefined
-  private usesNames = false
+  /** The sender that was named last. */
+  current: Remote
   /** Two generations, so that those that weren't used for longest are forgotten without a search. */
   private recent = new Map<number, Remote>()
   private older = new Map<number, Remote>()
 
   constructor(options: RemoteSenderOptions<Remote>) {
     this.options = options
-    this.unnamed = options.create()
-  }
-
-  get current(): Remote {
-    if (this.named === undefined) return this.unnamed
-    // The feature level can rise while requests wait.
-    this.usesNames ||= !this.options.isWaiting(this.unnamed)
-    return this.usesNames ? this.named : this.unnamed
+    this.current = options.create()
   }
 
   take({ first, second, bytes }: Message): void {
     if (bytes.length > maxNameBytes) throw malformed(`a sender's name of ${bytes.length} bytes`)
     const account = this.accountOf(decodeUtf8(bytes), second)
-    this.named = this.numbered(first)
-    this.named.account = account
+    this.current = this.numbered(first)
+    this.current.account = account
   }
 
   private accountOf(name: string, number: number): Account {

@@ -193,22 +193,7 @@ function committing(
 
 export const advanceOffsets = ofMember(committing('AdvanceOffsets'))
 
-const rewinding = committing('RewindOffsets')
-
-export const rewindOffsets: GroupOperation<codecs.CommitOffsetsRequest> = ofMember({
-  ...rewinding,
-  async run(services, caller, asked) {
-    try {
-      return await rewinding.run(services, caller, asked)
-    } catch (error) {
-      // During an upgrade, the coordinator may not know the message. It can still store the offsets.
-      if (StreamBusError.from(error).name !== 'INVALID_REQUEST') throw error
-      const answer = await commitOffsets.run(services, caller, asked)
-      const { problems } = CommitOffsets.response.read(new ByteReader(answer))
-      return encoded(codecs.codecs.RewindOffsets.response, { problems, memberEpoch: asked.request.memberEpoch })
-    }
-  },
-})
+export const rewindOffsets = ofMember(committing('RewindOffsets'))
 
 export const commitOffsets: GroupOperation<codecs.CommitOffsetsRequest> = ofMember({
   ...committing('CommitOffsets'),

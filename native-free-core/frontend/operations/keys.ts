@@ -35,7 +35,6 @@ export async function withKeys<Result>(
   const count = requestCounts.get(caller) ?? 0
   if (usage.isFull('fetches', maxFetches)) throw services.throttled('maxFetches', maxFetches)
   if (count >= fixedLimits.keyRequestsPerConnection) throw services.throttled('the limit of key requests', count)
-  // During an upgrade, the leader may be too old to understand the query.
   if (keyIndexModeOf(place.topic.configs) === 'none') throw noIndex(place.topic.name)
   usage.addFetches(1)
   requestCounts.set(caller, count + 1)

@@ -4,7 +4,6 @@
  */
 import { queueLimits } from '#core/base/config/queue-limits.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
-import { requireLevel } from '#core/cluster/metadata/feature-level.js'
 import { hasQueues } from '#core/cluster/metadata/internal-topics.js'
 import type { PartitionImage, TopicImage } from '#core/cluster/metadata/metadata-image.js'
 import { groupPartitionOf } from '#core/coordinators/common/group-partition.js'
@@ -37,7 +36,6 @@ export class CoordinatorLink {
     checkQueueName(group)
     if (this.topic !== undefined) return
     const { groups, context } = this.services
-    requireLevel(context.cluster.image(), 8, 'a queue or share group')
     this.enabling ??= groups
       .stateTopic()
       .then(() => context.cluster.change({ type: 'useQueues', version: 1 }))

@@ -3,7 +3,6 @@
  * Runs on: main. Touches: the peers.
  */
 import { isNumber, listOf, maybe, objectOf } from '#core/base/text/json-shape.js'
-import { hasLevel6 } from '#core/cluster/metadata/feature-level.js'
 import type { Principal } from '../auth/principal.js'
 import { gateNames } from '../fair/account.js'
 import type { BrokerQuery } from '../figures/other-brokers.js'
@@ -49,7 +48,7 @@ export class ClusterUsage {
   /** A viewer that polls gets the answers to its previous request. Only its first request waits. */
   private async ofOthers(viewer: Principal): Promise<AccountUsage[][]> {
     const { cluster, figures, loop } = this.services.context
-    if (cluster.leaders === undefined || !hasLevel6(cluster.image())) return []
+    if (cluster.leaders === undefined) return []
     const known = this.latest.get(viewer) ?? { askedMs: Number.NEGATIVE_INFINITY, lists: [] }
     const ageMs = loop.nowMs() - known.askedMs
     if (ageMs < askIntervalMs) return known.lists

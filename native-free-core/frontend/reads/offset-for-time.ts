@@ -8,7 +8,6 @@ import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { batchHeaderBytes, RecordBatchView } from '#core/storage/log/record-batch.js'
 import { findInBatch, largestTime, type TimestampOffset } from '#core/storage/log/time-in-batch.js'
 import { maxUnpackedBytes } from '#core/storage/log/unpacked-size.js'
-import { hasLevel4 } from '#core/cluster/metadata/feature-level.js'
 import type { ListOffsetsResponse } from '#core/wire/protocol/codecs.generated.js'
 import { errorTable } from '#core/base/errors/error-table.js'
 import { archivePatienceMs, archivePauseMs } from './archive-wait.js'
@@ -38,7 +37,7 @@ export async function offsetForTime(
   partitionId: number,
   timestampMs: number,
 ): Promise<ListOffsetsResponse> {
-  const { questions, context } = services
+  const { questions } = services
   if (timestampMs < 0 && timestampMs !== largestTime) return questions.of(caller).offsetAt(partitionId, timestampMs)
   let best: TimestampOffset = { offset: -1, timestamp: -1 }
   for (let fromOffset = 0; ;) {
@@ -52,7 +51,6 @@ export async function offsetForTime(
     if (found !== undefined && found.timestamp > best.timestamp) best = found
     // Otherwise the record that gave the batch its time lies below the log start.
     if (searched === undefined || best.timestamp >= (timestampMs === largestTime ? first.timestamp : timestampMs)) break
-    if (!hasLevel4(context.cluster.image())) return { offset: first.offset, timestampMs: first.timestamp }
     fromOffset = Math.max(searched.endOffset, first.offset + 1)
   }
   return { offset: best.offset, timestampMs: best.timestamp }

@@ -2,12 +2,7 @@
  * Refuses a max.message.bytes that the broker can't honour, and explains which limit a batch has hit.
  * Runs on: front-end threads. Touches: nothing.
  */
-import {
-  batchesPerSetting,
-  largestBatchBytes,
-  largestBatchIn,
-  largestBatchOfLevel3,
-} from '#core/base/config/batch-limits.js'
+import { batchesPerSetting, largestBatchBytes, largestBatchIn } from '#core/base/config/batch-limits.js'
 import type { BrokerConfig, BrokerConfigKey } from '#core/base/config/broker-config.js'
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import { effectiveTopicConfig, isMigrating } from '#core/base/config/topic-config.js'
@@ -118,11 +113,7 @@ function journalKeyOf(configs: TopicConfigs): keyof typeof batchesPerSetting {
   return effectiveTopicConfig(configs)['flush'] === 'commit' ? 'journalMemoryBytes' : 'volatileMemoryBytes'
 }
 
-function storageLimit({ config, shardCount, image }: SizedBroker, configs: TopicConfigs): BatchLimit {
-  if (image.cluster !== undefined && image.cluster.featureLevel < 4) {
-    const text = `The cluster takes batches of up to ${largestBatchOfLevel3} bytes until every broker runs release 0.10`
-    return { sizeBytes: largestBatchOfLevel3, explain: () => `${text} or later; upgrade them` }
-  }
+function storageLimit({ config, shardCount }: SizedBroker, configs: TopicConfigs): BatchLimit {
   const key = journalKeyOf(configs)
   return limitOf(key, largestBatchIn(config, key, shardCount), batchesPerSetting[key])
 }

@@ -12,7 +12,7 @@ export function noMajorityError(
 ): StreamBusError | undefined {
   for (const { partitionId } of reads) {
     if (context.router.forwarder?.obstacleOf(partitionId) === undefined) continue
-    // Clients before 0.11 don't know NO_MAJORITY, and so wouldn't know that they may retry.
+    // Clients retry after this error, but may not know NO_MAJORITY.
     return new StreamBusError('NOT_LEADER_OR_FOLLOWER', 'this broker has no majority, so it gets no new records', {
       remedy: 'Connect to another broker. If all say this, run `streambus cluster status`.',
     })

@@ -4,7 +4,6 @@
  */
 import { recordTimeMs } from '#core/base/chaos/true-time.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
-import { requireLevel } from '#core/cluster/metadata/feature-level.js'
 import { schemasTopicName } from '#core/cluster/metadata/internal-topics.js'
 import { RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'
 import { batchError, forEachBatch, RecordReader } from '#core/storage/log/record-batch.js'
@@ -47,7 +46,6 @@ export function schemasTopic(services: BaseServices, warn: LogStore['warn']): Lo
       throw new StreamBusError('REQUEST_TIMED_OUT', `this broker's copy of ${schemasTopicName} is behind`)
     },
     async append(key, value) {
-      requireLevel(cluster.image(), 7, 'the schema registry')
       await topics.ensure(schemasTopicName)
       const builder = new RecordBatchBuilder(0)
       builder.append(key, value, recordTimeMs(loop))

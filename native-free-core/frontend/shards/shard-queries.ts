@@ -14,7 +14,6 @@ import {
 } from '#core/threads/mailbox/shard-frames.js'
 import { archivePending } from '#core/threads/mailbox/archive-messages.js'
 import { latestStable } from '#core/storage/transactions/committed-reads.js'
-import { hasTransactions } from '#core/cluster/metadata/feature-level.js'
 import type { ListOffsetsResponse } from '#core/wire/protocol/codecs.generated.js'
 import type { RingConsumer } from '#core/threads/ring/ring.js'
 import type { ClusterAccess } from '../cluster-access.js'
@@ -46,15 +45,14 @@ interface ShardQueryErrors {
   throttled(key: string, limit: number): StreamBusError
 }
 
-/** A broker of 0.8 answers without the stable offset, and one of 0.26 without the offsets of compaction. */
+/** A broker of 0.26 answers without the offsets of compaction. */
 function stateIn(view: DataView, at: number): PartitionState {
   const numberAt = (fieldAt: number): number | undefined =>
     at + fieldAt < view.byteLength ? view.getFloat64(at + fieldAt, true) : undefined
-  const highWatermark = numberAt(DescribeReply.highWatermarkAt)!
   return {
     logStartOffset: numberAt(DescribeReply.logStartOffsetAt)!,
-    highWatermark,
-    lastStableOffset: numberAt(DescribeReply.lastStableOffsetAt) ?? highWatermark,
+    highWatermark: numberAt(DescribeReply.highWatermarkAt)!,
+    lastStableOffset: numberAt(DescribeReply.lastStableOffsetAt)!,
     sizeBytes: numberAt(DescribeReply.sizeBytesAt)!,
     segmentCount: view.getUint32(at + DescribeReply.segmentCountAt, true),
     removedOffset: numberAt(DescribeReply.removedOffsetAt) ?? 0,
@@ -62,12 +60,11 @@ function stateIn(view: DataView, at: number): PartitionState {
   }
 }
 
-/** A broker of 0.9 doesn't say whether its answer is rough. */
 function foundIn(view: DataView, at: number): TimestampOffset | undefined {
   if (view.getFloat64(at + OffsetsReply.timestampAt, true) === -archivePending) return undefined
-  const { offsetAt, timestampAt, isRoughAt, sizeBytes } = OffsetsReply
+  const { offsetAt, timestampAt, isRoughAt } = OffsetsReply
   const found = { offset: view.getFloat64(at + offsetAt, true), timestamp: view.getFloat64(at + timestampAt, true) }
-  const isRough = view.byteLength < sizeBytes ? found.offset >= 0 : view.getUint32(at + isRoughAt, true) === 1
+  const isRough = view.getUint32(at + isRoughAt, true) === 1
   return isRough ? { ...found, isRough } : found
 }
 
@@ -92,7 +89,7 @@ export class ShardQueries {
     return this.ask(RequestType.describe, partitionId, 8, DescribeReply.sizeBytes, () => undefined, stateIn)
   }
 
-  /** For offset-for-time.ts. A `fromOffset` above 0 needs feature level 4. Undefined: wait for the archive. */
+  /** For offset-for-time.ts. Undefined: wait for the archive. */
   searchTime(partitionId: number, timestampMs: number, fromOffset: number): Promise<TimestampOffset | undefined> {
     const { timestampAt, sizeBytes, fromOffsetAt, longBytes } = ListOffsetsRequest
     const fill = (view: DataView, at: number): void => {
@@ -112,10 +109,7 @@ export class ShardQueries {
 
   /** Where readers of committed records have to stop. Only the leader answers. */
   async stableEnd(partitionId: number): Promise<number> {
-    // Brokers of 0.8 don't know the question, and until all are upgraded there are no transactions.
-    const { cluster } = this.context
-    const isKnown = cluster === undefined || hasTransactions(cluster.image())
-    return (await this.offsetAt(partitionId, isKnown ? latestStable : -1)).offset
+    return (await this.offsetAt(partitionId, latestStable)).offset
   }
 
   offsets(

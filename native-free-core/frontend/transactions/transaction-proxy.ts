@@ -12,7 +12,6 @@ import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { CoordinatorCaller } from '../groups/group-proxy.js'
 import type { BaseOperationContext } from '../front-end-services.js'
 import { InternalTopics } from '../requests/internal-topics.js'
-import { requireLevel } from '#core/cluster/metadata/feature-level.js'
 import type { TopicImage } from '#core/cluster/metadata/metadata-image.js'
 import {
   type Answered,
@@ -60,12 +59,8 @@ export class TransactionProxy {
     return this.topics.find(transactionTopic)
   }
 
-  /**
-   * Returns the state topic, and creates it on first use. Rejects with COORDINATOR_NOT_AVAILABLE, or if the cluster has
-   * older brokers.
-   */
+  /** Returns the state topic, and creates it on first use. Rejects with COORDINATOR_NOT_AVAILABLE. */
   async stateTopic(): Promise<TopicImage> {
-    requireLevel(this.context.cluster.image(), 3, 'a transaction')
     return this.topics.ensure(transactionTopic).catch((error: unknown) => {
       const { message } = StreamBusError.from(error)
       throw new StreamBusError('COORDINATOR_NOT_AVAILABLE', `transactions have no place for their state: ${message}`)

@@ -212,8 +212,8 @@ export interface PartitionEnd {
 }
 
 /**
- * listOffsets: timestampMs f64 @8 (-1 latest, -2 earliest, -3 max timestamp, or latestStable). From feature level 4
- * on, the offset f64 @16 at which the search begins may follow.
+ * listOffsets: timestampMs f64 @8 (-1 latest, -2 earliest, -3 max timestamp, or latestStable). The offset f64 @16
+ * at which the search begins may follow.
  */
 export const ListOffsetsRequest = { timestampAt: 8, sizeBytes: 16, fromOffsetAt: 16, longBytes: 24 } as const
 /** deleteRecords: beforeOffset f64 @8 (-1: high watermark). */

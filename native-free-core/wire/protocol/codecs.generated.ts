@@ -943,7 +943,7 @@ export interface BrokerFigures {
   readonly host: string
   /** Its port. */
   readonly port: number
-  /** Why the totals lack its figures: down, no answer, older release. Otherwise empty. */
+  /** Why the totals lack its figures: down, or no answer. Otherwise empty. */
   readonly missing: string
   /** The size of all its copies, up to 20 seconds ago. -1: it is missing, or you may not describe the cluster. */
   readonly storedBytes: number

@@ -337,7 +337,7 @@ export const structRows: Readonly<Record<string, readonly FieldRow[]>> = {
     field('brokerId', 'i32', 'The broker.'),
     field('host', 'string', 'Where clients reach it.'),
     field('port', 'u16', 'Its port.'),
-    field('missing', 'string', 'Why the totals lack its figures: down, no answer, older release. Otherwise empty.'),
+    field('missing', 'string', 'Why the totals lack its figures: down, or no answer. Otherwise empty.'),
     field('storedBytes', 'i64', 'The size of all its copies, up to 20 seconds ago. -1: it is missing, or you may not '
       + 'describe the cluster.'),
     field('now', 'HistorySample', 'Its last seconds. All figures are 0 or -1 if storedBytes is -1.'),

@@ -14,7 +14,6 @@ import {
 } from '#core/cluster/status/clock-problems.js'
 import type { ClusterProblem } from '#core/cluster/status/cluster-document.js'
 import type { Peers } from '#core/cluster/reports/peers.js'
-import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { Log } from '../process/log-sink.js'
 
 export interface ClockExchangeOptions {
@@ -23,7 +22,7 @@ export interface ClockExchangeOptions {
   readonly peers: Pick<Peers, 'ask' | 'handle' | 'onLink'>
   readonly log: Pick<Log, 'info' | 'warn'>
   brokerIds(): readonly number[]
-  /** Whether the broker's reports are arriving. If so, it answers clock requests, unless its release is too old. */
+  /** Whether the broker's reports are arriving. If so, it answers clock requests. */
   isUp(brokerId: number): boolean
 }
 
@@ -92,9 +91,8 @@ export class ClockExchange {
     try {
       const answer = await this.options.peers.ask(brokerId, subject, {}, compareIntervalMs)
       if (isClockAnswer(answer)) this.comparison.take(brokerId, answer, nowMs)
-    } catch (error) {
-      // Releases before 0.11 don't know the call. After any other failure, a later step asks again.
-      if (StreamBusError.from(error).reason === 'UNKNOWN_CALL') this.comparison.excuse(brokerId)
+    } catch {
+      // A later step asks again.
     }
     this.decide()
   }

@@ -11,7 +11,6 @@ import { factorOf, homeOf } from '#core/cluster/placement/partition-load.js'
 import { holdsAnything, homesOf } from '#core/cluster/placement/placement-change.js'
 import { previewRebalance } from '#core/cluster/planner/preview-rebalance.js'
 import { listed } from '#core/cluster/status/partition-counts.js'
-import { checkFeatureLevel } from '#core/cluster/metadata/feature-level.js'
 import { missingTopic } from '#core/cluster/metadata/internal-topics.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { PartitionImage, TopicImage } from '#core/cluster/metadata/metadata-image.js'
@@ -167,7 +166,6 @@ export class ClusterAdmin implements ClusterManagement {
     const partitions = assigned.map(({ partition }) => partition)
     if (partitions.length > 0) {
       const command = { type: 'unassignPartitions', version: 1, topicId: topic.topicId, partitions } as const
-      checkFeatureLevel(this.options.image(), command)
       await this.options.propose(command)
     }
     return { partitions }

@@ -195,12 +195,6 @@ export class ClusterMember {
   /** Asks the leader of the metadata. Rejects with a retriable error while there is none. */
   async describeQuorum(): Promise<QuorumProgress> {
     const { leader } = this.quorum.status
-    if ((this.metadata!.image.brokerById(leader)?.featureLevel ?? 4) < 4) {
-      throw new StreamBusError(
-        'INVALID_REQUEST',
-        `broker ${leader} leads the metadata; upgrade it to 0.10 or later first`,
-      )
-    }
     const isOwn = leader === this.options.config.brokerId
     const asking = () =>
       isOwn ? this.metadata!.describeQuorum() : this.peers.ask(leader, 'describeQuorum', {}, callTimeoutMs)

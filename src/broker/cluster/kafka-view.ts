@@ -31,7 +31,7 @@ export class KafkaView {
         asked.add(other)
         peers.ask(other, subject, {}, callTimeoutMs).then(
           (known) => this.listed.inherit(known, performance.now()),
-          // Brokers before 0.11 refuse the question. Absent brokers are then merely left out.
+          // Without an answer, absent brokers are merely left out.
           () => undefined,
         )
       }

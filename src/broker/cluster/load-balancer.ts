@@ -3,7 +3,6 @@
  * Runs on: main. Touches: the shards' boards and metrics (reads), the peers, the metadata.
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
-import { hasLevel9, requireLevel } from '#core/cluster/metadata/feature-level.js'
 import type { ClusterState } from '#core/cluster/placement/cluster-state.js'
 import type { PartitionStep } from '#core/cluster/placement/placement-commands.js'
 import type { Loads } from '#core/cluster/planner/load-spread.js'
@@ -48,7 +47,7 @@ export class LoadBalancer {
     if (this.isAsking) return
     if (this.options.metadataLeader() !== config.brokerId) {
       this.planner = new LoadPlanner()
-    } else if (config.balanceByLoad && hasLevel9(state.image) && this.planner.isDue(state, config.balanceIntervalMs)) {
+    } else if (config.balanceByLoad && this.planner.isDue(state, config.balanceIntervalMs)) {
       this.run(() => this.look(state.cluster.placementVersion))
     } else if (isSampling && this.planner.receivers(state.image).length > 0) {
       this.run(() => this.watchMove())
@@ -58,7 +57,6 @@ export class LoadBalancer {
   /** Asks the leader of the metadata, because it knows which partitions have moved lately. */
   async preview(): Promise<BalancePreview> {
     const { config, peers } = this.options
-    requireLevel(this.options.image(), 9, 'balancing by load')
     const leader = this.options.metadataLeader()
     if (leader < 0) throw notNow('the metadata has no leader')
     if (leader === config.brokerId) return this.ownPreview()

@@ -3,7 +3,6 @@
  * Runs on: main. Touches: timers.
  */
 import { type ReasonFields, reasonFieldsOf, withReason } from '#core/base/errors/error-reasons.js'
-import { reasonInReleasedWords } from '#core/base/errors/released-words.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { Log } from '../process/log-sink.js'
 
@@ -18,8 +17,7 @@ interface Envelope {
 }
 
 interface PeerError extends Pick<StreamBusError, 'code' | 'message' | 'remedy'> {
-  /** Releases up to 0.20 don't send it. */
-  readonly detail?: ReasonFields
+  readonly detail: ReasonFields
 }
 
 interface PendingCall {
@@ -78,15 +76,14 @@ export class PeerCalls {
     if (this.pendingCalls.get(id)?.brokerId !== from) return
     if (error === undefined) return this.take(id).resolve(message)
     const failure = StreamBusError.fromCode(error.code, error.message, error.remedy)
-    this.take(id).reject(withReason(failure, error.detail ?? reasonInReleasedWords(failure)))
+    this.take(id).reject(withReason(failure, error.detail))
   }
 
   private async answer(subject: string, question: unknown, from: number): Promise<Envelope> {
     try {
       const handler = this.handlers.get(subject)
       if (handler !== undefined) return { message: await handler(question, from) }
-      const unknown = new StreamBusError('NETWORK_EXCEPTION', `the other broker does not answer "${subject}" yet`)
-      throw withReason(unknown, { reason: 'UNKNOWN_CALL', subject })
+      throw new StreamBusError('NETWORK_EXCEPTION', `the other broker does not answer "${subject}" yet`)
     } catch (thrown) {
       const error = StreamBusError.from(thrown)
       const { code, message, remedy } = error

@@ -3,7 +3,6 @@
  * Runs on: main. Touches: the log, the audit topic.
  */
 import { setTimeout as delay } from 'node:timers/promises'
-import { hasLevel6 } from '#core/cluster/metadata/feature-level.js'
 import { AuditTopic } from '#core/frontend/audit/audit-topic.js'
 import { writeAuditBatch } from '#core/frontend/audit/audit-writer.js'
 import { TrafficAudit } from '#core/frontend/audit/traffic-audit.js'
@@ -64,9 +63,7 @@ export class BrokerAudit {
   }
 
   private store(services: BaseServices, entry: AuditEntry): Promise<void> {
-    const { cluster, config, loop, metrics } = services.context
-    // An older broker would refuse the forwarded batch.
-    if (!hasLevel6(cluster.image())) return Promise.resolve()
+    const { config, loop, metrics } = services.context
     this.writer ??= new AuditTopic({
       brokerId: config.brokerId,
       loop,

@@ -84,7 +84,6 @@ export class Observer implements Figures {
   /** The history covers everything from this time on. */
   private knownSinceMs = this.startedMs
   /** Whether the cluster had no topics when the broker started. */
-  private readonly wasEmpty: boolean
   /** The events waiting to be written. */
   private events: BrokerEvent[] = []
   private hasFailed = false
@@ -96,7 +95,6 @@ export class Observer implements Figures {
     this.options = options
     const { nowMs, timeMs } = eventLoop
     const image = () => options.cluster.image()
-    this.wasEmpty = image().topics.length === 0
     const rest = (): Promise<void> | undefined => options.turns.turn(brokerAccount, 'other')
     this.log = new HistoryLog({ ...options, topics: new InternalTopics(options.cluster), timeMs, nowMs, rest })
     this.sampler = new BrokerSampler({
@@ -267,13 +265,10 @@ export class Observer implements Figures {
     }
   }
 
-  /**
-   * Older releases can't open a folder that has internal topics. An upgrade may have to be rolled back, so after one
-   * the topic isn't created until somebody views the history.
-   */
+  /** A broker that runs only briefly creates no topic, unless somebody views the history. */
   private mayCreate(): boolean {
     if (this.recalled !== undefined || this.options.intervalMs !== undefined) return true
-    return this.wasEmpty && eventLoop.timeMs() - this.startedMs >= keptAfterMs
+    return eventLoop.timeMs() - this.startedMs >= keptAfterMs
   }
 
   private keepSoon(event: BrokerEvent): void {

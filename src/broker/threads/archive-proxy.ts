@@ -14,7 +14,6 @@ import type { BrokerConfig } from '#core/base/config/broker-config.js'
 import { withReason } from '#core/base/errors/error-reasons.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { regionOf } from '#core/cluster/metadata/archive-image.js'
-import { mayArchive } from '#core/cluster/metadata/feature-level.js'
 import type { DeleteTopic, MetadataCommand } from '#core/cluster/metadata/metadata-command.js'
 import type { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
 import type { CommandValue } from '#core/cluster/metadata/metadata-state.js'
@@ -120,7 +119,7 @@ export class ArchiveProxy {
     const topic =
       command.topicId === undefined ? image().topicByName(command.name ?? '') : image().topicById(command.topicId)
     const isMeant = topic !== undefined && topic.name === (command.name ?? topic.name) && topic.isInternal !== true
-    if (!isMeant || !isArchived(topic) || !mayArchive(image())) return change(command)
+    if (!isMeant || !isArchived(topic)) return change(command)
     const { topicId, name } = topic
     await change({ type: 'markTopic', version: 1, topicId, marks: { state: 'deleting' } })
     const untilMs = performance.now() + deletionTimeoutMs

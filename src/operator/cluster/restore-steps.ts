@@ -2,7 +2,6 @@
  * The rules of `nextStep` that fill a new cluster from a backup, and wait for backups. They never replace a topic.
  * Runs on: the operator. Touches: nothing.
  */
-import { problemCodeInReleasedWords } from '#core/base/errors/released-words.js'
 import { bytesText } from '#core/base/text/quantities.js'
 import type { RestoreStatus } from '../resources.js'
 import { trustedView, reasonToWait } from './stability.js'
@@ -66,7 +65,7 @@ export function backupStep(observation: Observation): Step | undefined {
   if (problem === undefined) {
     return archive.wholeMs ? undefined : { reason: 'WaitingForBackup', message: 'Waiting for the first backup.' }
   }
-  const isForeign = (problem.code ?? problemCodeInReleasedWords(problem.what)) === 'FOREIGN_ARCHIVE'
+  const isForeign = problem.code === 'FOREIGN_ARCHIVE'
   const remedy = isForeign
     ? 'To restore that cluster, set spec.restore to {}. Otherwise choose another place in spec.backup.'
     : inSpecTerms(problem.remedy)

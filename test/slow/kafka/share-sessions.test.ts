@@ -195,15 +195,10 @@ describe('share sessions', () => {
 })
 
 describe('share groups in ApiVersions', () => {
-  function offerAt(featureLevel: number) {
-    const call = { broker: { image: () => ({ cluster: { featureLevel } }) } }
-    const answer = apiFor(18, 3).handle({}, call as never) as kafka.ApiVersionsResponse
+  it('are offered with their feature', () => {
+    const answer = apiFor(18, 3).handle({}, {} as never) as kafka.ApiVersionsResponse
     const keys = answer.apiKeys.map(({ apiKey }) => apiKey).filter((key) => key >= 76)
-    return [keys, answer.finalizedFeatures.map(({ name }) => name), answer.finalizedFeaturesEpoch]
-  }
-
-  it('appear once every broker has queues', () => {
-    expect(offerAt(7)).to.deep.equal([[], ['transaction.version'], 1])
-    expect(offerAt(8)).to.deep.equal([[76, 77, 78, 79, 90, 91, 92], ['transaction.version', 'share.version'], 2])
+    expect(keys).to.deep.equal([76, 77, 78, 79, 90, 91, 92])
+    expect(answer.finalizedFeatures.map(({ name }) => name)).to.deep.equal(['transaction.version', 'share.version'])
   })
 })

@@ -10,8 +10,8 @@ import { ClockExchange } from '#src/broker/cluster/clock-exchange.js'
 import { PeerCalls } from '#src/broker/cluster/peer-calls.js'
 import { dayMs, FakeMachine, startMs } from './fake-machine.js'
 
-/** Another broker: the errors of its times, or why it doesn't answer. */
-type Other = { readonly wall: number; readonly agreed?: number } | 'down' | 'old'
+/** Another broker: the errors of its times, or that it is down. */
+type Other = { readonly wall: number; readonly agreed?: number } | 'down'
 
 /** Broker 0, whose questions go through the real PeerCalls. */
 class Stage extends FakeMachine {
@@ -88,9 +88,6 @@ describe('the comparison of clocks', () => {
     'a cluster of two agrees': [0, [right], 0, true],
     'a cluster of two disagrees': [0, [ahead], 0, false],
     'it is a cluster of one': [0, [], 0, true],
-    'the others are too old to answer': [0, ['old', 'old'], 0, true],
-    'one is too old, and the other disagrees': [0, ['old', ahead], 0, false],
-    'one is too old, and the other was never heard': [0, ['old', 'down'], 0, false],
   }
   for (const [name, [ownMs, others, errorMs, mayExpire]] of Object.entries(cases)) {
     it(`${mayExpire ? 'allows' : 'stops'} expiry if ${name}`, async () => {

@@ -58,12 +58,10 @@ describe('the status of brokers that cannot talk', () => {
     expect(samples).to.deep.include({ name: 'streambus_cluster_broken_links', value: 1 })
   })
 
-  it('blames the link when another broker hears the silent one, unless that is too old to say', () => {
+  it('blames the link when another broker hears the silent one', () => {
     lose(1)
     report(0, { brokerId: 1, fault: 'unreachable' })
     expect(textOf()).to.match(/^The link between brokers 0 and 1 .* No broker relays[^\n]*$/)
-    Object.assign(report(2), { release: '0.9.0' })
-    expect(textOf()).to.match(/^Broker 1 can't be reached/)
   })
 
   it('says nothing else at a broker that is cut off', () => {

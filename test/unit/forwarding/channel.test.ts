@@ -28,7 +28,7 @@ function loop() {
   const senders: GroupSender[] = []
   const events: unknown[] = []
   const stored: { owner: { account: Account }; partitionId: number }[] = []
-  const state = { hasLevel6: true, waiting: new Set<object>() }
+  const state = { waiting: new Set<object>() }
   const produce = (owner, { partitionId }): number => {
     stored.push({ owner, partitionId })
     return 0
@@ -54,7 +54,6 @@ function loop() {
     onReady: nothing,
     onDrain: nothing,
     nowMs: () => 0,
-    namesSenders: () => state.hasLevel6,
     onMessage: (id, message) => adapter.take(id, message),
   })
   const adapter = new ChannelAdapter(channel, services as unknown as FrontEndServices)
@@ -145,23 +144,6 @@ describe('a channel that accounts share', () => {
     await deliver()
     const accounts = stored.map(({ owner }) => owner.account)
     expect(accounts.map((account) => accounts.indexOf(account))).to.deep.equal([0, 0, 2, 3])
-  })
-
-  it('names senders only from feature level 6, and not while their unnamed batches wait', async () => {
-    const { channel, deliver, stored, state } = loop()
-    const shop = senderOf('shop')
-    const nameSeen = async (): Promise<string> => {
-      channel.send(0, batchOf(2), shop)
-      await deliver()
-      return stored.at(-1)!.owner.account.name
-    }
-    state.hasLevel6 = false
-    expect(await nameSeen()).to.equal('nobody')
-    state.hasLevel6 = true
-    state.waiting.add(stored[0]!.owner)
-    expect(await nameSeen()).to.equal('nobody')
-    state.waiting.clear()
-    expect(await nameSeen()).to.equal('shop')
   })
 
   it('forgets silent senders, except those whose batches wait', () => {

@@ -4,7 +4,7 @@
  */
 import { readFileSync } from 'node:fs'
 import { expect } from 'chai'
-import { checkFeatureLevel, inRequiredVersion } from '#core/cluster/metadata/feature-level.js'
+import { inRequiredVersion, requireLevel } from '#core/cluster/metadata/feature-level.js'
 import { hasQueues } from '#core/cluster/metadata/internal-topics.js'
 import { decodeChanges, encodeChanges } from '#core/cluster/metadata/metadata-change.js'
 import { encodeCommand, type MetadataCommand } from '#core/cluster/metadata/metadata-command.js'
@@ -69,11 +69,9 @@ describe('queues in the metadata', () => {
   }
 
   it('names the brokers to upgrade first', () => {
-    const brokers = [7, 8].map((featureLevel, brokerId) => ({ brokerId, featureLevel }))
-    const image = { cluster: { featureLevel: 7 }, brokers } as unknown as MetadataImage
-    for (const command of [useQueues, create(delays), alter(letters)]) {
-      expect(() => checkFeatureLevel(image, command)).to.throw(/0\.25.*upgrade broker 0 first/)
-    }
+    const brokers = [10, 11].map((featureLevel, brokerId) => ({ brokerId, featureLevel }))
+    const image = { cluster: { featureLevel: 10 }, brokers } as unknown as MetadataImage
+    expect(() => requireLevel(image, 11, 'sending dead letters back')).to.throw(/0\.28.*upgrade broker 0 first/)
   })
 
   it('keeps delays on for good', () => {

@@ -25,7 +25,10 @@ describe("the operator's next step", () => {
 
   const rolling = { 'pods.0.isOutdated': true, 'pods.1.isOutdated': true }
   const lagging = { 'document.sets.0.copies.2.state': 'behind' }
-  const oldArchive = { 'view.topics': 0, 'view.archive': { problems: [{ what: 'x holds the archive of cluster y' }] } }
+  const oldArchive = {
+    'view.topics': 0,
+    'view.archive': { problems: [{ code: 'FOREIGN_ARCHIVE', what: 'It is taken.' }] },
+  }
   const ownArchive = { 'view.archive': { problems: [], newest: {} } }
   const requested = { 'spec.restore': {}, 'status.restore': { phase: 'Requested', topics: 1 } }
   const leftOver = { id: 3, requested: '1Gi', capacity: '1Gi', isOwned: false, keptStatus: {} }
@@ -133,14 +136,17 @@ describe("the operator's next step", () => {
     }
   })
 
-  it("suggests spec.restore by a problem's code, and by its words only if the broker is old", () => {
+  it("suggests spec.restore by a problem's code, not by its words", () => {
     const what = 'x holds the archive of cluster y'
     const suggests = (problem: object): boolean => {
       const archive = { problems: [{ remedy: 'Look.', ...problem }] }
       return nextStep(observed({ 'view.topics': 0, 'view.archive': archive })).message.includes('set spec.restore')
     }
-    const problems = [{ code: 'FOREIGN_ARCHIVE', what: 'other words' }, { what }, { code: 'OTHER', what }]
-    expect(problems.map(suggests)).to.deep.equal([true, true, false])
+    const problems = [
+      { code: 'FOREIGN_ARCHIVE', what: 'other words' },
+      { code: 'OTHER', what },
+    ]
+    expect(problems.map(suggests)).to.deep.equal([true, false])
   })
 
   it("holds users back for a cluster's restore, but not for a topic's", () => {

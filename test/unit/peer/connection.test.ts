@@ -86,7 +86,7 @@ describe('the third broker of a relay', () => {
       dialRelay: (_peer, admit) => dialled[dialled.push({ ...stuckConnection(), admit }) - 1]!.connection,
     })
     // Splices reads no other field of a peer.
-    const peer = (brokerId: number) => ({ brokerId, canRelay: true, endpoint: {}, direct: { health: 'good' } }) as Peer
+    const peer = (brokerId: number) => ({ brokerId, endpoint: {}, direct: { health: 'good' } }) as Peer
     function open() {
       const near = stuckConnection()
       splices.open(peer(1), near.connection, peer(2))

@@ -7,7 +7,6 @@ import { expect } from 'chai'
 import { checkAssignmentLimits } from '#core/cluster/placement/assignment-limits.js'
 import { holdsAnything } from '#core/cluster/placement/placement-change.js'
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
-import { checkFeatureLevel } from '#core/cluster/metadata/feature-level.js'
 import { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
 import { MetadataState } from '#core/cluster/metadata/metadata-state.js'
 import { replicasOf } from '#workers/kafka/apis/replicas.js'
@@ -118,15 +117,14 @@ describe('assigned partitions', () => {
     expect(partitionsOf(model)[0]).to.include({ leader: 0 }).and.to.not.have.any.keys('assigned', 'wanted', 'move')
   })
 
-  it('are unassigned by a stored command, which older brokers never get', () => {
+  it('are unassigned by a stored command', () => {
     const [image, command, after] = readFileSync('test/vectors/unassign-v1.jsonl', 'utf8').trim().split('\n')
     const state = new MetadataState(MetadataImage.parse(Buffer.from(image!)))
-    expect(() => checkFeatureLevel(state.image, JSON.parse(command!))).to.throw('release 0.26')
     expect(state.apply(Buffer.from(command!), state.image.version + 1).ok).to.equal(true)
     expect(Buffer.from(state.image.encode()).toString()).to.equal(after)
   })
 
-  it("are refused for settings that their copies can't honour, and while brokers are older", () => {
+  it("are refused for settings that their copies can't honour", () => {
     const model = clusterOf(3)
     model.create('t', 1, 1)
     model.assign('t', [0, 1])
@@ -135,15 +133,6 @@ describe('assigned partitions', () => {
     model.assign('t', [])
     model.apply(relax)
     expect(() => model.assign('t', [0, 1])).to.throw('always synced')
-    const reassign = { type: 'assignPartitions', version: 1, assignments: [] } as const
-    const grow = { type: 'addPartitions', version: 2, name: 't', partitions: 2, assignment: [[0]] } as const
-    const ofLevel3 = MetadataImage.parse(model.image.encode())
-    ofLevel3.apply({
-      previousVersion: ofLevel3.version,
-      version: 99,
-      cluster: { ...ofLevel3.cluster!, featureLevel: 3 },
-    })
-    for (const command of [reassign, grow]) expect(() => checkFeatureLevel(ofLevel3, command)).to.throw('release 0.10')
   })
 
   it('come out of a stored log as they did in 0.10', () => {

@@ -19,7 +19,7 @@ export const noSnapshot = {
 export function member(brokerId: number, changed: Partial<Identity> = {}): Identity {
   const place = { host: 'h', port: 1, peerAddress: `b${brokerId}:2`, rack: '', founders: 'b0:2,b1:2,b2:2' }
   const folder = { clusterId, storageId: `disk-${brokerId}`, raftId: copyIdOf(1, brokerId), generation: 0 }
-  const program = { incarnation: 'first', release: '1.0.0', featureLevel: 1 }
+  const program = { incarnation: 'first', release: '1.0.0', featureLevel: 9 }
   return { brokerId, state: 'member', ...place, ...folder, ...program, ...changed }
 }
 

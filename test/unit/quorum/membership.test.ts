@@ -7,7 +7,6 @@ import { copyIdOf } from '#core/cluster/placement/cluster-image.js'
 import { encodeCommand, type MetadataCommand } from '#core/cluster/metadata/metadata-command.js'
 import { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
 import { MetadataState } from '#core/cluster/metadata/metadata-state.js'
-import { isBan } from '#core/base/errors/released-words.js'
 import { type Identity, isBanned, readIdentity, refusalOf } from '#core/cluster/quorum/join-policy.js'
 import { survivorSnapshot } from '#core/cluster/quorum/first-snapshot.js'
 import { foundingStep } from '#core/cluster/quorum/founding.js'
@@ -63,10 +62,9 @@ describe('the brokers of a cluster', () => {
     for (const odd of [null, 1, {}, { ...member(1), raftId: '1' }]) expect(readIdentity(odd)).to.equal(undefined)
   })
 
-  it('refuse a broker of another cluster without ending it', () => {
+  it('refuse a broker of another cluster', () => {
     const reason = judge(member(1, { clusterId: 'd'.repeat(32) }))!
     expect(reason).to.include('d'.repeat(32)).and.include('c'.repeat(32))
-    expect(isBan(reason, 1)).to.equal(false)
   })
 
   it('make only a banned broker stop', () => {
@@ -81,7 +79,7 @@ describe('the brokers of a cluster', () => {
     renew(member(1, { generation: 5 }))
     expect(judge(member(1, { generation: 5 }))).to.equal(undefined)
     for (const copy of [member(1, { generation: 4 }), empty(1)]) expect(judge(copy)).to.include('old copy')
-    expect(isBan(judge(empty(1, { state: 'alone' }))!, 1)).to.equal(true)
+    expect(judge(empty(1, { state: 'alone' }))).to.include("can't take part")
     expect(renew(member(1, { generation: 4 })).ok).to.equal(false)
   })
 
@@ -115,10 +113,23 @@ describe('the brokers of a cluster', () => {
   })
 
   it('raise the feature level when all know it, and then refuse older releases', () => {
-    const levels = [0, 1, 2].map((id) => renew(member(id, { featureLevel: 2 })) && state.image.cluster!.featureLevel)
-    expect(levels).to.deep.equal([1, 1, 2])
-    expect(judge(member(1))).to.include('release 1.0.0 knows feature level 1, and the cluster uses 2')
+    const levels = [0, 1, 2].map((id) => renew(member(id, { featureLevel: 10 })) && state.image.cluster!.featureLevel)
+    expect(levels).to.deep.equal([9, 9, 10])
+    expect(judge(member(1))).to.include('release 1.0.0 knows feature level 9, and the cluster uses 10')
     expect(join(empty(3)).ok).to.equal(false)
+  })
+
+  it('refuse a release before 0.26 without stopping it, whatever level the cluster has stored', () => {
+    const old = member(1, { release: '0.25.0', featureLevel: 8 })
+    const ofLevel8 = new MetadataImage(state.image)
+    const { version, cluster } = ofLevel8
+    ofLevel8.apply({ previousVersion: version, version: version + 1, cluster: { ...cluster!, featureLevel: 8 } })
+    for (const image of [undefined, ofLevel8, state.image]) {
+      const context = { own: member(0), image, voters: [] }
+      expect(refusalOf(old, context)).to.match(/broker 1 runs release 0\.25\.0.*Upgrade all brokers to 0\.26 first/)
+      expect(isBanned(old, context)).to.equal(false)
+      expect(refusalOf(member(1), context)).to.equal(undefined)
+    }
   })
 
   it('forget a deleted topic when all have cleared it', () => {

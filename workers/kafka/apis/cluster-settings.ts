@@ -51,7 +51,7 @@ export async function alterClusterSettings(
   }
   const leftOut = api === 'AlterConfigs' ? [...liveKeysByKafkaName.keys()].filter((name) => !named.has(name)) : []
   const changes = [...edits, ...leftOut.map((name) => ({ name, value: null }))].flatMap(changesOf)
-  // Deleting nothing must succeed during an upgrade too, when the metadata takes no rows yet.
+  // Deleting nothing changes no row.
   const isEmpty = changes.every(({ action }) => action === 'delete') && broker.image().rows.settings.size === 0
   if (!isEmpty) await rowAdmin.change(caller, changes, api, { validateOnly })
 }

@@ -6,7 +6,6 @@ import { randomUUID } from 'node:crypto'
 import { errorTable } from '#core/base/errors/error-table.js'
 import { noBytes } from '#core/wire/kafka/kafka-wire.js'
 import * as messages from '#core/wire/kafka/messages.generated.js'
-import { requireLevel2 } from '#core/cluster/metadata/feature-level.js'
 import type { KafkaApi } from '../api.js'
 import { failureOf, success } from '../kafka-errors.js'
 import { CoordinatorClient, isAuthorized, retryUntilAnswered } from './coordinator-client.js'
@@ -47,8 +46,6 @@ export const joinGroup: KafkaApi<messages.JoinGroupRequest, messages.JoinGroupRe
       protocols,
     }
     try {
-      // A broker of 0.7 that became the coordinator could not load the record, and would serve none of its groups.
-      requireLevel2(call.broker.image(), 'a classic group')
       const { generation, protocol, leader, isAssigned, members } = await retryUntilAnswered(call, (isRepeat) =>
         coordinator.ask('classicJoin', { ...join, isNew: isNew && !isRepeat, isRepeat }),
       )

@@ -5,7 +5,6 @@
 import { errorTable } from '#core/base/errors/error-table.js'
 import { zeroUuid } from '#core/wire/kafka/kafka-wire.js'
 import * as messages from '#core/wire/kafka/messages.generated.js'
-import { hasTransactions } from '#core/cluster/metadata/feature-level.js'
 import type { CommittedOffset, FetchOffsetsRequest } from '#core/wire/protocol/codecs.generated.js'
 import { transactionMessages } from '#core/coordinators/transaction/messages.js'
 import { withoutReasons } from '#core/frontend/groups/failure-reasons.js'
@@ -32,7 +31,7 @@ export const offsetFetch: KafkaApi<messages.OffsetFetchRequest, messages.OffsetF
       async (groupId, coordinator) => {
         const named = asked.get(groupId)
         const ask: AskOffsets = async (topicIds) =>
-          (await offsetsOf(call, coordinator, { group: groupId, topicIds }, request)).map((one) => shownTo(call, one))
+          (await offsetsOf(coordinator, { group: groupId, topicIds }, request)).map((one) => shownTo(call, one))
         const topics = await (named ? namedOffsets(call, ask, named) : allOffsets(call, ask))
         return { groupId, topics, errorCode: 0 }
       },
@@ -49,12 +48,11 @@ export const offsetFetch: KafkaApi<messages.OffsetFetchRequest, messages.OffsetF
 
 /** A consumer that asks for stable offsets has to try again while a transaction may replace one. */
 async function offsetsOf(
-  { broker }: KafkaCall,
   coordinator: CoordinatorClient,
   asked: FetchOffsetsRequest,
   { requireStable }: messages.OffsetFetchRequest,
 ): Promise<readonly Offset[]> {
-  if (!requireStable || !hasTransactions(broker.image())) return (await coordinator.ask('fetchOffsets', asked)).offsets
+  if (!requireStable) return (await coordinator.ask('fetchOffsets', asked)).offsets
   const { stored, unstable } = await coordinator.send('FetchOffsets', transactionMessages.fetchStableOffsets, asked)
   const waiting = unstable.map((one) => ({ ...one, errorCode: kafkaOnly.UNSTABLE_OFFSET_COMMIT }))
   return waiting.length === 0 ? stored.offsets : distinct<Offset>([...stored.offsets, ...waiting], keyOf)

@@ -6,7 +6,6 @@ import type { DescribedSetting } from '#core/base/config/kafka-topic-config.js'
 import { type QueueEntries, queueSettingRows } from '#core/base/config/queue-config.js'
 import { queueLimits } from '#core/base/config/queue-limits.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
-import { hasLevel8 } from '#core/cluster/metadata/feature-level.js'
 import { rowOf } from '#core/frontend/auth/authorize.js'
 import type { ListenerCall } from '../api.js'
 import type { SettingEdit } from '../apis/cluster-settings.js'
@@ -20,7 +19,7 @@ const resets = Object.keys(queueSettingRows).flatMap((name) => (name.startsWith(
 
 /** Empty for a name that no queue can have. */
 export async function queueSettings({ broker, caller }: ListenerCall, group: string): Promise<DescribedSetting[]> {
-  if (!hasLevel8(broker.image()) || group === '' || group.length > queueLimits.nameCharacters) return []
+  if (group === '' || group.length > queueLimits.nameCharacters) return []
   const entries = await patiently(broker, () => broker.services.queues.admin.settings(caller, group))
   const shown = broker.services.queues.admin.inForce(caller, entries)
   const rows = Object.entries(queueSettingRows).filter(([name]) => name in shown)

@@ -12,7 +12,7 @@ import type { Partition } from '../partition.js'
 
 const remedies = new Map([
   ['SEGMENT_DAMAGED', 'When all other copies are in sync, start this broker with an empty data folder.'],
-  ['MESSAGE_TOO_LARGE', 'The partition can move once every broker runs release 0.10 or later.'],
+  ['MESSAGE_TOO_LARGE', 'The partition can move once that batch has been deleted.'],
 ])
 
 export function boundsOf({ identity, logStartOffset, highWatermark }: Partition): PartitionBounds {
@@ -30,7 +30,7 @@ interface PreparedAnswer extends Pick<PullAnswer, 'bounds' | 'body' | 'reference
 
 export class PullResponder {
   answeredBytes = 0
-  largestBatchBytes: number
+  private readonly largestBatchBytes: number
   readonly maxBytes: number
   private readonly writer = new BodyWriter()
   private prepared: PreparedAnswer | undefined

@@ -75,7 +75,7 @@ export class ReplicaSets implements SetContext, ReplicaSetHost, PeerReceiver {
     this.limits = { entryBytes, unagreedBytes, bodyBytes: unagreedBytes / 4, lagMs }
     this.budget = new PullBudget(shard, config.catchUpBytesPerSecond / shardCount, options.background?.budget)
     this.coldPulls = options.background && new ColdPulls(this, options.background, (message) => this.deliver(message))
-    shard.gate.largestBatchBytes = entryBytes - batchOverheadBytes
+    shard.gate.largestBatchBytes = largestBatchBytes || entryBytes - batchOverheadBytes
     this.pullAnswers = new PullResponder(entryBytes / 4, shard.gate.largestBatchBytes, options.logError)
   }
 
@@ -84,13 +84,9 @@ export class ReplicaSets implements SetContext, ReplicaSetHost, PeerReceiver {
   /** Starts and stops copies, and puts open partitions into their sets. Returns true if the placement has changed. */
   beginImage(image: MetadataImage): boolean {
     const { shard, shardCount } = this.options.settings
-    const { placementVersion, sets, slotCount, featureLevel } = image.cluster!
+    const { placementVersion, sets, slotCount } = image.cluster!
     assert(slotCount % shardCount === 0, 'the partitions of a set would be on several shards')
     this.image = image
-    const { largestBatchBytes } = this.options.replication
-    if (featureLevel >= 4 && largestBatchBytes !== undefined) {
-      this.shard.gate.largestBatchBytes = this.pullAnswers.largestBatchBytes = largestBatchBytes
-    }
     if (placementVersion === this.placementVersion || this.isClosed) return false
     this.placementVersion = placementVersion
     for (const plan of sets) if (plan.slot % shardCount === shard) this.follow(plan)

@@ -23,7 +23,7 @@ export interface Replication {
   readonly raft: RaftInstance
   /** The minimum across all shards of all brokers, because every copy must be able to store every entry. */
   readonly smallestJournalBytes: number
-  /** The batch size that every journal can hold from feature level 4 on, if that is larger. */
+  /** The batch size that every journal can hold, if that is larger. */
   readonly largestBatchBytes?: number
   /** Replaces `peerLimits.followerLagMs` where the clock is coarse. */
   readonly lagMs?: number

@@ -34,7 +34,7 @@ export const Kind = {
   shard: 11,
   /** Forwarded requests and their answers. */
   packet: 12,
-  /** This and all later kinds are sent only to brokers that announce `canRelay`. See heartbeat.ts. */
+  /** See heartbeat.ts. */
   heartbeat: 13,
   /** These two set up a relay. See relays.ts. */
   relay: 14,
@@ -50,7 +50,7 @@ export const Kind = {
   stalled: 20,
   /** One proof for each of the sender's secrets. See secret-rotation.ts. */
   proofs: 21,
-  /** Replaces `refusal` for brokers whose greeting has `readsCauses`. See refusal-frames.ts. */
+  /** A `refusal` whose first byte is its cause. See refusal-frames.ts. */
   refusalWithCause: 22,
   /** Invites one of the receiver's shards to open a link. See link-offers.ts. */
   linkOffer: 23,

@@ -10,7 +10,6 @@ import { type BrokerQuery, maxOpenQueries, OtherBrokers } from '#core/frontend/f
 import { naming } from '#core/frontend/figures/shared-history.js'
 import type { FrontEndServices } from '#core/frontend/front-end-services.js'
 import { Principal, theBroker } from '#core/frontend/auth/principal.js'
-import { releaseVersion } from '#core/version.js'
 import type { Log } from '#src/broker/process/log-sink.js'
 import { PeerCalls } from '#src/broker/cluster/peer-calls.js'
 
@@ -21,7 +20,7 @@ const mayDescribe: BrokerQuery<number, boolean[]> = {
   answer: (_guard, principal) => ['orders.eu', 'salaries'].map((name) => principal.topicRights(name) !== 0),
 }
 
-/** Broker 0 asks. Broker 1 answers, broker 2 runs 0.9.0, broker 3 is down, and broker 4 is still starting. */
+/** Broker 0 asks. Broker 1 answers, broker 3 is down, and brokers 2 and 4 are still starting. */
 function firstOfFive(): OtherBrokers {
   const ids = [0, 1, 2, 3, 4]
   // Nothing is logged here, and only the brokers' numbers are read from the guard.
@@ -35,7 +34,7 @@ function firstOfFive(): OtherBrokers {
       services: { context: { cluster } } as unknown as FrontEndServices,
       peers: calls[brokerId]!,
       isUp: (id: number) => id !== 3,
-      reportOf: (id: number) => ({ release: id === 2 ? '0.9.0' : releaseVersion, uptimeMs: 0 }),
+      reportOf: () => ({ uptimeMs: 0 }),
     }
     others.join(clusterPeers, [mayDescribe])
     return others
@@ -48,7 +47,7 @@ describe('OtherBrokers', () => {
     const caller = new Principal({ name: 'shop', roles: ['consume'], topics: ['orders.'] }, 'secret')
     const { answers, missing } = await firstOfFive().ask(mayDescribe, caller, 0)
     expect([...answers]).to.deep.equal([[1, [true, false]]])
-    expect(missing.map(({ reason }) => reason)).to.deep.equal(['older release', 'down', 'no answer'])
+    expect(missing.map(({ reason }) => reason)).to.deep.equal(['no answer', 'down', 'no answer'])
   })
 
   it('limits the open questions to a broker', async () => {
