@@ -6,6 +6,7 @@ import { expect } from 'chai'
 import { brokerConfigRows } from '#core/base/config/broker-config.js'
 import { topicConfigRows } from '#core/base/config/topic-config.js'
 import { errorRows } from '#core/base/errors/error-table.js'
+import { oldestProtocolVersion, oldestRelease } from '#core/version.js'
 import { messageRows } from '#core/wire/protocol/message-table.js'
 import { readText } from './source-tree.js'
 
@@ -14,6 +15,17 @@ function expectNamed(page: string, names: readonly string[]): void {
   expect(names.length, `rows of ${page}`).to.be.greaterThan(0)
   expect(names.filter((name) => !text.includes(`\`${name}\``) && !text.includes(`[${name}]`))).to.deep.equal([])
 }
+
+describe('the upgrade page', () => {
+  it('states the oldest client and peer that the code accepts', () => {
+    const stated = readText('docs/upgrading.md').matchAll(/(?:brokers of release|protocol version) (\S+) or later \|/g)
+    expect(Array.from(stated, ([, one]) => one)).to.deep.equal([
+      oldestRelease,
+      `${oldestProtocolVersion}`,
+      oldestRelease,
+    ])
+  })
+})
 
 describe('reference pages', () => {
   it('name every error', () => expectNamed('docs/reference/errors.md', Object.keys(errorRows)))
