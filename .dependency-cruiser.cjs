@@ -44,10 +44,10 @@ module.exports = {
     },
     {
       name: 'core-is-alone',
-      comment: 'The core runs in every thread and in browsers: it imports nothing but itself.',
+      comment: 'The core runs in every thread and in browsers: it imports only itself and tinyqueue.',
       severity: 'error',
       from: { path: '^native-free-core/' },
-      to: { pathNot: '^native-free-core/' },
+      to: { pathNot: '^(native-free-core|node_modules/tinyqueue)/' },
     },
     {
       name: 'src-without-workers',
@@ -116,7 +116,7 @@ module.exports = {
         pathNot: [
           '^node_modules/(@marcbachmann/cel-js|@peculiar/x509|fastest-validator|re2js|reflect-metadata|yaml)/',
           '^node_modules/(@bufbuild/protobuf|@kubernetes/client-node|@opentelemetry|jose)/',
-          '^node_modules/(@cfworker/json-schema|protobufjs)/',
+          '^node_modules/(@cfworker/json-schema|fast-xml-parser|protobufjs|tinyqueue)/',
         ],
       },
     },

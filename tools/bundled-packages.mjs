@@ -13,7 +13,11 @@ export const bundledPackages = [
   'long',
   'protobufjs',
   're2js',
+  'tinyqueue',
   'yaml',
+  // For the archive worker: fast-xml-parser, and all that it needs.
+  ...['fast-xml-parser', 'fast-xml-builder', '@nodable/entities', 'anynum', 'is-unsafe'],
+  ...['path-expression-matcher', 'strnum', 'xml-naming'],
   // For `certificate create`: @peculiar/x509, and all that it needs.
   ...['x509', 'utils'].map((name) => `@peculiar/${name}`),
   ...['asym-key', 'cms', 'csr', 'ecc', 'pfx', 'pkcs8', 'pkcs9', 'rsa', 'schema'].map(

@@ -19,7 +19,7 @@ interface Way {
 
 const ways: Record<string, Way> = {
   SIGTERM: { signal: 'SIGTERM' },
-  'SIGTERM beside signal-exit': { signal: 'SIGTERM', before: "require('signal-exit')(() => {})" },
+  'SIGTERM beside signal-exit': { signal: 'SIGTERM', before: "require('signal-exit').onExit(() => {})" },
   'SIGTERM beside a listener': { signal: 'SIGTERM', before: "process.on('SIGTERM', () => {})" },
   'Ctrl-C through npm': { signal: 'SIGINT', by: 'npm' },
   'client.close()': { signal: 'SIGUSR2', before: 'go.then(() => client.close()).then(() => process.exit())' },

@@ -44,8 +44,10 @@ describe('stopping a worker', () => {
     expect(await stopped(closing, 'await sleep(5500)')).to.deep.equal([7, ''])
   })
 
-  it('ends the process beside signal-exit', async () => {
-    expect(await stopped("require('signal-exit')(() => console.log('bye'))")).to.deep.equal(['SIGTERM', 'bye'])
+  it('ends the process beside signal-exit 3 and 4', async () => {
+    for (const onExit of ["require('signal-exit-3')", "require('signal-exit').onExit"]) {
+      expect(await stopped(`${onExit}(() => console.log('bye'))`)).to.deep.equal(['SIGTERM', 'bye'])
+    }
   })
 
   it("ends the process beside a listener that doesn't close the client, after that listener's work", async () => {

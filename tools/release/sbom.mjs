@@ -14,13 +14,13 @@ export function billsOfMaterials(version, date) {
   const sbom = readSbom()
   const refOf = (name) => sbom.components.find((component) => component.name === name)['bom-ref']
   const { dependencies, optionalDependencies } = readManifest('package.json')
-  const { fflate } = readManifest('tools/bundler/package.json').dependencies
+  const { fflate, tinyqueue } = readManifest('tools/bundler/package.json').dependencies
   const direct = sbom.dependencies
     .find(({ ref }) => ref === sbom.metadata.component['bom-ref'])
     .dependsOn.filter((ref) => isNamed(ref, { ...dependencies, ...optionalDependencies }))
   const bundled = [...new Set([...bundledPackages, ...pagePackages])].map(refOf)
   const ofBroker = withAllBelow(sbom, direct)
-  const ofClient = [`ws@${dependencies.ws}`, `fflate@${fflate}`]
+  const ofClient = [`ws@${dependencies.ws}`, `fflate@${fflate}`, `tinyqueue@${tinyqueue}`]
   return [
     {
       name: `streambus-${version}.cdx.json`,

@@ -81,7 +81,7 @@ describe('bills of materials', () => {
     expect(names(streambus!)).to.include.members(['ws', 'pino', 'go.etcd.io/raft/v3', 'std'])
     const strange = names(streambus!).filter((name) => /^(typescript|mocha|google.golang.org\/protobuf)$/.test(name))
     expect(strange).to.deep.equal([])
-    expect(names(client!)).to.have.members(['ws', 'fflate'])
+    expect(names(client!)).to.have.members(['ws', 'fflate', 'tinyqueue'])
   })
 
   it('say nothing of the machine that made them', () => {
