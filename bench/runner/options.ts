@@ -2,6 +2,7 @@
  * Reads a command line against a table of options. The type of an option is that of its default.
  * Runs on: main. Touches: nothing.
  */
+import { parseArgs, type ParseArgsOptionsConfig } from 'node:util'
 
 export interface Option {
   readonly default: string | number | boolean
@@ -30,26 +31,30 @@ export function parseOptions<Table extends OptionTable>(
   args: readonly string[],
   takesOperands = false,
 ): { options: OptionValues<Table>; operands: string[] } {
-  const options = Object.fromEntries(Object.entries(table).map(([name, option]) => [name, option.default]))
-  const operands: string[] = []
-  for (const left = [...args]; left.length > 0;) {
-    const word = left.shift()!
-    const [, name = '', attached] = /^--([^=]+)(?:=(.*))?$/s.exec(word) ?? []
-    if (takesOperands && !word.startsWith('-')) operands.push(word)
-    else if (!Object.hasOwn(table, name)) {
-      throw new UsageError(`there is no option ${word}; use --help, --${Object.keys(table).join(', --')}`)
-    } else if (typeof table[name]!.default !== 'boolean') {
-      const value = valueOf(name, table[name]!, attached ?? left.shift())
-      options[name] = table[name]!.isList && options[name] !== '' ? `${options[name]},${value}` : value
-    } else if (attached === undefined) options[name] = true
-    else throw new UsageError(`--${name} is "${attached}"; use it without a value`)
-  }
-  // Each value has the type of its default.
-  return { options: options as OptionValues<Table>, operands }
+  const { values, positionals } = parseWords(table, args, takesOperands)
+  const options = Object.entries(table).map(([name, option]) => {
+    const given = values[name]
+    return [name, given === undefined ? option.default : given === true || valueOf(name, option, String(given))]
+  })
+  return { options: Object.fromEntries(options), operands: positionals }
 }
 
-function valueOf(name: string, option: Option, text: string | undefined): string | number {
-  if (text === undefined || text.startsWith('--')) throw new UsageError(`--${name} needs a value: ${option.about}`)
+function parseWords(table: OptionTable, args: readonly string[], allowPositionals: boolean) {
+  const options: ParseArgsOptionsConfig = {}
+  for (const [name, option] of Object.entries(table)) {
+    options[name] = {
+      type: typeof option.default === 'boolean' ? 'boolean' : 'string',
+      multiple: option.isList === true,
+    }
+  }
+  try {
+    return parseArgs({ args, options, allowPositionals })
+  } catch (error) {
+    throw new UsageError(`${(error as Error).message}\nUse --help to list the options.`)
+  }
+}
+
+function valueOf(name: string, option: Option, text: string): string | number {
   if (typeof option.default === 'string') return text
   const value = text.trim() === '' ? Number.NaN : Number(text)
   const isNumber = option.isWhole ? Number.isInteger(value) : Number.isFinite(value)

@@ -2,6 +2,7 @@
  * Parses the arguments of a plain `broker` call, which needs none of the other commands.
  * Runs on: main. Touches: nothing.
  */
+import { parseArgs } from 'node:util'
 import type { BrokerConfig } from '#core/base/config/broker-config.js'
 
 export interface BrokerOptions {
@@ -27,22 +28,31 @@ export function overridesOf(options: BrokerOptions): Partial<BrokerConfig> {
   }
 }
 
+const plainOptions = {
+  config: { type: 'string', short: 'c', key: 'config' },
+  port: { type: 'string', key: 'port' },
+  'kafka-port': { type: 'string', key: 'kafkaPort' },
+  'grpc-port': { type: 'string', key: 'grpcPort' },
+  'data-folder': { type: 'string', key: 'dataFolder' },
+} as const
+
 /** Returns undefined for anything else, including mistakes, which the full parser must then handle. */
 export function parseBrokerArguments(argv: readonly string[]): BrokerOptions | undefined {
   if (argv[0] !== 'broker') return undefined
-  const options: { config?: string; port?: number; kafkaPort?: number; grpcPort?: number; dataFolder?: string } = {}
-  for (let at = 1; at < argv.length; at++) {
-    const match = /^(-c|--config|--port|--kafka-port|--grpc-port|--data-folder)(?:=(.*))?$/s.exec(argv[at]!)
-    const [, name, attached] = match ?? []
-    const value = attached ?? argv[++at]
-    if (name === undefined || value === undefined || value === '' || value.startsWith('-')) return undefined
-    if (name === '-c' && attached !== undefined) return undefined
-    if (name.endsWith('-port')) {
-      if (!isPort(value)) return undefined
-      options[name === '--port' ? 'port' : name === '--grpc-port' ? 'grpcPort' : 'kafkaPort'] = Number(value)
-    } else options[name === '--data-folder' ? 'dataFolder' : 'config'] = value
+  try {
+    const { tokens } = parseArgs({ args: argv.slice(1), options: plainOptions, tokens: true })
+    const options: Record<string, string | number> = {}
+    for (const token of tokens) {
+      if (token.kind !== 'option' || token.value === '') return undefined
+      const { key } = plainOptions[token.name]
+      const isNumber = token.name.endsWith('port')
+      if (isNumber && !isPort(token.value)) return undefined
+      options[key] = isNumber ? Number(token.value) : token.value
+    }
+    return options
+  } catch {
+    return undefined
   }
-  return options
 }
 
 /** 0 takes a free port. */

@@ -6,11 +6,11 @@
 import { type ChildProcess, fork } from 'node:child_process'
 import { availableParallelism } from 'node:os'
 import { fileURLToPath } from 'node:url'
-import { checkOptions } from '../support/options.js'
+import { checkOptions, chosenOption, hasFlag, numberOption, textOption } from '../support/options.js'
 import { seedOfRun } from '../../bench/support/random.js'
 import { type Canary, canaries, canaryNamed } from './canaries.js'
 import { realNowMs } from './globals.js'
-import { type FaultKind, faultKinds } from './plan.js'
+import { faultKinds } from './plan.js'
 import { type Failure, firstFailure, neededFaults, runSeed, type SeedOptions } from './run-seed.js'
 import { budgetUsage, Seeds } from './seeds.js'
 
@@ -27,45 +27,21 @@ const usage = `npm run simulate -- [options]: a whole broker in one thread, once
   --most N              ends after so many failing seeds (5)
   --processes N         on how many cores (2, or as many as there are)`
 
-const args = process.argv.slice(2)
-/** In a process that another made: it has looked. */
-const isChild = args.includes('--child')
+/** The parent has checked the options of a child. */
+const isChild = hasFlag('--child')
 if (!isChild) checkOptions(usage)
 
-function textOf(name: string): string | undefined {
-  const at = args.indexOf(name)
-  return at < 0 ? undefined : args[at + 1]
-}
-
-function numberOf(name: string, otherwise: number): number {
-  const text = textOf(name)
-  if (text === undefined) return otherwise
-  const value = Number(text)
-  if (!Number.isInteger(value) || value < 0) throw new Error(`${name} is ${text}; expected a whole number`)
-  return value
-}
-
-function kindsOf(text: string | undefined): Set<FaultKind> {
-  const kinds = new Set<FaultKind>()
-  for (const name of (text ?? '').split(',').filter((part) => part !== '')) {
-    const kind = faultKinds.find((one) => one === name)
-    if (kind === undefined) throw new Error(`there is no kind of fault ${name}; there are ${faultKinds.join(', ')}`)
-    kinds.add(kind)
-  }
-  return kinds
-}
-
-const hasBudget = args.includes('--seconds')
-const isReplay = args.includes('--seed') && !args.includes('--seeds') && !hasBudget
-const firstSeed = numberOf('--seed', args.includes('--canaries') ? 1 : seedOfRun())
-const seedCount = numberOf('--seeds', isReplay ? 1 : args.includes('--canaries') ? 2000 : 1000)
-const shownEvents = numberOf('--events', 40)
-const maxFailures = numberOf('--most', 5)
-const processCount = Math.max(1, Math.min(numberOf('--processes', Math.min(2, availableParallelism())), seedCount))
-const canaryName = textOf('--canary')
+const hasBudget = hasFlag('--seconds')
+const isReplay = hasFlag('--seed') && !hasFlag('--seeds') && !hasBudget
+const firstSeed = numberOption('--seed', hasFlag('--canaries') ? 1 : seedOfRun())
+const seedCount = numberOption('--seeds', isReplay ? 1 : hasFlag('--canaries') ? 2000 : 1000)
+const shownEvents = numberOption('--events', 40)
+const maxFailures = numberOption('--most', 5)
+const processCount = Math.max(1, Math.min(numberOption('--processes', Math.min(2, availableParallelism())), seedCount))
+const canaryName = textOption('--canary')
 const canary = canaryName === undefined ? undefined : canaryNamed(canaryName)
-const isNarrow = args.includes('--narrow')
-const without = kindsOf(textOf('--without'))
+const isNarrow = hasFlag('--narrow')
+const without = new Set(hasFlag('--without') ? chosenOption('--without', faultKinds) : [])
 const options: SeedOptions = { canary, without, hints: isNarrow ? canary?.hints : undefined }
 
 interface Sum {
@@ -121,7 +97,8 @@ async function report({ seed }: Failure): Promise<void> {
 
 function inChild(first: number, count: number): Promise<Sum> {
   return new Promise((resolve, reject) => {
-    const child: ChildProcess = fork(fileURLToPath(import.meta.url), [...args, '--child', `${first}`, `${count}`])
+    const args = [...process.argv.slice(2), '--child', `--seed=${first}`, `--seeds=${count}`]
+    const child: ChildProcess = fork(fileURLToPath(import.meta.url), args)
     let sum: Sum | undefined
     child.on('message', (message) => {
       sum = message as Sum
@@ -171,13 +148,11 @@ async function searchCanary(one: Canary): Promise<boolean> {
 
 async function main(): Promise<void> {
   if (isChild) {
-    const child = args.indexOf('--child')
-    const sum = await runAll(Number(args[child + 1]), Number(args[child + 2]))
-    process.send!(sum)
+    process.send!(await runAll(firstSeed, seedCount))
     process.disconnect()
     return
   }
-  if (args.includes('--canaries')) {
+  if (hasFlag('--canaries')) {
     let missed = 0
     for (const one of canaries) if (!(await searchCanary(one))) missed++
     console.log(`simulate: ${canaries.length} canaries, ${missed} not found`)

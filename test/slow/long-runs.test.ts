@@ -88,7 +88,7 @@ describe('long runs', () => {
       const wrong = await load(program, '--no-such')
       expect(asked).to.include({ code: 0, err: '' })
       expect(asked.out).to.match(new RegExp(`^npm run ${command}[ :]`))
-      expect(wrong).to.deep.equal({ code: 1, out: '', err: `there is no option --no-such\n\n${asked.out}` })
+      expect(wrong).to.deep.equal({ code: 1, out: '', err: `Unknown option '--no-such'\n\n${asked.out}` })
     })
   }
 

@@ -2,55 +2,53 @@
  * Options of the long runs: `--name value` and `--flag`, the same in all of them.
  * Runs on: a process of its own. Touches: process.argv (reads).
  */
+import { parseArgs } from 'node:util'
 
-/** The number after `--name`; `otherwise` when it is not there. Throws for what is no number. */
-export function numberOption(name: string, otherwise: number): number {
-  const at = process.argv.indexOf(name)
-  if (at < 0) return otherwise
-  const value = Number(process.argv[at + 1])
-  if (!Number.isFinite(value) || value < 0) throw new Error(`${name} is ${process.argv[at + 1]}; expected a number`)
-  return value
+/** Not strict, because other modules read the other options. `checkOptions` refuses the unknown ones. */
+function valueOf(name: string, type: 'string' | 'boolean'): string | boolean | undefined {
+  return parseArgs({ options: { [name.slice(2)]: { type } }, strict: false }).values[name.slice(2)]
 }
 
 export function hasFlag(name: string): boolean {
-  return process.argv.includes(name)
+  return valueOf(name, 'boolean') !== undefined
 }
 
-/** The one of `among` that follows `--name`, alone; all when it is not there. Throws for what is none of them. */
+export function textOption(name: string): string | undefined {
+  return valueOf(name, 'string')?.toString()
+}
+
+export function numberOption(name: string, otherwise: number): number {
+  const text = textOption(name)
+  if (text === undefined) return otherwise
+  if (!/^\d*\.?\d+(e\d+)?$/.test(text)) throw new Error(`${name} is ${text}; expected a number`)
+  return Number(text)
+}
+
+/** Returns the names that the option lists with commas, or all of `among` if it is absent. */
 export function chosenOption<Name extends string>(name: string, among: readonly Name[]): readonly Name[] {
-  const at = process.argv.indexOf(name)
-  if (at < 0) return among
-  const chosen = among.filter((one) => one === process.argv[at + 1])
-  if (chosen.length === 0) throw new Error(`${name} is ${process.argv[at + 1]}; expected one of ${among.join(', ')}`)
+  const chosen = (textOption(name)?.split(',') ?? among) as readonly Name[]
+  const unknown = chosen.find((one) => !among.includes(one))
+  if (unknown !== undefined) throw new Error(`${name} has ${unknown}; expected one of ${among.join(', ')}`)
   return chosen
 }
 
 /**
- * Ends the process when the command line asks for `usage`, or has what is not in it. Each option begins a line of
- * `usage`, behind blanks: `--flag`, or `--name VALUE`.
+ * Ends the process if the command line asks for `usage`, or has an option that it lacks. Each option begins an indented
+ * line of `usage`: `--flag`, or `--name VALUE`.
  */
 export function checkOptions(usage: string): void {
-  const args = process.argv.slice(2)
-  const problem = optionProblem(usage, args)
-  if (problem === undefined && !args.includes('--help')) return
-  if (problem === undefined) console.log(usage)
-  else console.error(`${problem}\n\n${usage}`)
-  process.exit(problem === undefined ? 0 : 1)
-}
-
-/** What is wrong with `args`, in words; undefined: nothing. */
-export function optionProblem(usage: string, args: readonly string[]): string | undefined {
-  const known = new Map<string, string | undefined>([['--help', undefined]])
-  for (const [, name, value] of usage.matchAll(/^ +(--[a-z-]+)(?: ([A-Z]\S*))?/gm)) known.set(name!, value)
-  for (let index = 0; index < args.length; index++) {
-    const name = args[index]!
-    if (!known.has(name)) return `there is no option ${name}`
-    const value = known.get(name)
-    if (value === undefined) continue
-    index++
-    if (args[index] === undefined || known.has(args[index]!)) return `${name} needs a value: ${name} ${value}`
+  const options: Record<string, { type: 'string' | 'boolean' }> = { help: { type: 'boolean' } }
+  for (const [, name, value] of usage.matchAll(/^ +--([a-z-]+)( [A-Z])?/gm)) {
+    options[name!] = { type: value === undefined ? 'boolean' : 'string' }
   }
-  return undefined
+  try {
+    if (parseArgs({ options }).values['help'] === undefined) return
+  } catch (error) {
+    console.error(`${(error as Error).message}\n\n${usage}`)
+    process.exit(1)
+  }
+  console.log(usage)
+  process.exit(0)
 }
 
 /** Ends `run`'s process with 1 when it fails: with the message alone, which says how to play it again. */

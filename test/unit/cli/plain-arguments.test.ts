@@ -37,6 +37,7 @@ describe('parseBrokerArguments', () => {
     for (const argv of [
       ['broker', '--config', 'a b.yaml'],
       ['broker', '-c', 'a b.yaml'],
+      ['broker', '-ca b.yaml'],
       ['broker', '--config=a b.yaml'],
     ]) {
       expect(parseBrokerArguments(argv), argv.join(' ')).to.deep.equal({ config: 'a b.yaml' })
@@ -57,7 +58,6 @@ describe('parseBrokerArguments', () => {
       'broker --config a.yaml --json',
       'broker --json',
       'broker a.yaml',
-      'broker -ca.yaml',
       'broker --conf a.yaml',
       'broker --port',
       'broker --port 65536',
@@ -71,7 +71,19 @@ describe('parseBrokerArguments', () => {
 
   it('reads what it takes as the whole command line does', async () => {
     const word = fc.constantFrom('--port', '--data-folder', '--config', '-c', '--config=a', '--port=9401', 'a', '9401')
-    const other = fc.constantFrom('--', '-', '', '--config=-a', '-ca', '--server', '--help', 'a=b', 'config', 'get')
+    const other = fc.constantFrom(
+      '--',
+      '-',
+      '',
+      '--config=-a',
+      '-ca',
+      '-c=a',
+      '--server',
+      '--help',
+      'a=b',
+      'config',
+      'get',
+    )
     const rest = fc.array(fc.oneof(word, word, other, fc.string({ maxLength: 4 })), { maxLength: 4 })
     await fc.assert(
       fc.property(rest, (args) => {

@@ -86,11 +86,11 @@ describe('the rounds of a benchmark', () => {
 
 describe('the command line of a benchmark', () => {
   const wrong = {
-    '--round 3': 'there is no option --round; use --help, --seconds',
+    '--round 3': "Unknown option '--round'\nUse --help",
     '--rounds 1.5': '--rounds is "1.5"; use a whole number above 0',
     '--seconds=0': '--seconds is "0"; use a number above 0',
-    '--seconds --save': '--seconds needs a value',
-    '--save=no': '--save is "no"; use it without a value',
+    '--seconds --save': "Did you forget to specify the option argument for '--seconds'?",
+    '--save=no': "'--save' does not take an argument",
     '--saved --only fast': '--saved prints the whole saved run; use it without --only',
     '--against nowhere': 'nowhere has no dist/cli.js',
     '--against . --save': 'use --json FILE instead of --save',
