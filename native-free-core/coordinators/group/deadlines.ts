@@ -3,6 +3,7 @@
  * is asked for the real deadline, so a heartbeat changes nothing here.
  * Runs on: shard workers. Touches: itself.
  */
+import TinyQueue from 'tinyqueue'
 import { never } from './member.js'
 
 interface Timed {
@@ -18,27 +19,28 @@ interface Entry<Subject> {
 }
 
 const isCurrent = ({ atMs, subject }: Entry<Timed>): boolean => atMs === subject.wakeAtMs
+const byTime = (one: Entry<Timed>, other: Entry<Timed>): number => one.atMs - other.atMs
 
 export class Deadlines<Subject extends Timed> {
-  private heap: Entry<Subject>[] = []
+  private heap = new TinyQueue<Entry<Subject>>([], byTime)
   private tidyAt = 0
 
   get nextMs(): number {
-    return this.heap[0]?.atMs ?? never
+    return this.heap.peek()?.atMs ?? never
   }
 
   /** Adds a deadline, unless the subject has an earlier entry. */
   watch(subject: Subject, groupId: string, atMs = subject.deadlineMs): void {
     if (atMs >= subject.wakeAtMs) return
     subject.wakeAtMs = atMs
-    this.push({ atMs, subject, groupId })
+    this.heap.push({ atMs, subject, groupId })
     if (this.heap.length >= this.tidyAt) this.tidy()
   }
 
   /** Returns the next entry whose deadline has passed. */
   takeDue(steadyMs: number): Entry<Subject> | undefined {
     while (this.nextMs <= steadyMs) {
-      const entry = this.pop()
+      const entry = this.heap.pop()!
       if (!isCurrent(entry)) continue
       const { subject, groupId } = entry
       subject.wakeAtMs = never
@@ -51,39 +53,9 @@ export class Deadlines<Subject extends Timed> {
 
   /** Cancelled entries would keep members in memory for a whole session, however fast they come and go. */
   private tidy(): void {
-    const current = this.heap.filter(isCurrent)
-    this.heap = []
-    for (const entry of current) this.push(entry)
+    const current = this.heap.data.filter(isCurrent)
+    this.heap = new TinyQueue([], byTime)
+    for (const entry of current) this.heap.push(entry)
     this.tidyAt = 1.25 * current.length + 16
-  }
-
-  private push(entry: Entry<Subject>): void {
-    const { heap } = this
-    let at = heap.push(entry) - 1
-    while (at > 0) {
-      const parent = (at - 1) >> 1
-      if (heap[parent]!.atMs <= entry.atMs) break
-      heap[at] = heap[parent]!
-      at = parent
-    }
-    heap[at] = entry
-  }
-
-  private pop(): Entry<Subject> {
-    const { heap } = this
-    const first = heap[0]!
-    const last = heap.pop()!
-    if (heap.length === 0) return first
-    let at = 0
-    for (;;) {
-      let child = 2 * at + 1
-      if (child >= heap.length) break
-      if (child + 1 < heap.length && heap[child + 1]!.atMs < heap[child]!.atMs) child++
-      if (heap[child]!.atMs >= last.atMs) break
-      heap[at] = heap[child]!
-      at = child
-    }
-    heap[at] = last
-    return first
   }
 }

@@ -4,6 +4,7 @@
  *
  * An entry's id is `KEY/TIME`, or `KEY/TIME.SERIAL` where several may share a time. Both indexes follow from the ids.
  */
+import TinyQueue from 'tinyqueue'
 import { usage } from '../checks.js'
 import { Cell, Store, type Stored } from './store.js'
 
@@ -24,8 +25,8 @@ function order(a: TimedCell, b: TimedCell): number {
 }
 
 export class TimedStore extends Store {
-  /** A binary heap. A deleted cell stays until it reaches the top, or until most cells are deleted ones. */
-  private queue: TimedCell[] = []
+  /** A deleted cell stays until it reaches the top, or until most cells are deleted ones. */
+  private queue = new TinyQueue<TimedCell>([], order)
   private lastSerial = 0
 
   /** Adds an entry beside those with the same key and time. */
@@ -34,19 +35,23 @@ export class TimedStore extends Store {
   }
 
   oldest(): TimedCell | undefined {
-    while (this.queue.length > 0 && this.queue[0]!.stored === undefined) this.dequeue()
-    return this.queue[0]
+    const { queue } = this
+    while (queue.length > 0 && queue.peek()!.stored === undefined) queue.pop()!.isQueued = false
+    return queue.peek()
   }
 
   override assign(cell: TimedCell, stored: Stored): void {
     cell.stored = stored
-    if (stored !== undefined && !cell.isQueued) this.enqueue(cell)
+    if (stored === undefined || cell.isQueued) return
+    this.queue.push(cell)
+    cell.isQueued = true
   }
 
   override commit(): void {
     super.commit()
     if (this.queue.length <= 2 * this.cells.size) return
-    this.queue = this.queue.filter((cell) => cell.stored !== undefined).sort(order)
+    const current = this.queue.data.filter((cell) => cell.stored !== undefined)
+    this.queue = new TinyQueue(current, order)
   }
 
   protected override newCell(id: string): TimedCell {
@@ -60,31 +65,6 @@ export class TimedStore extends Store {
     }
     this.lastSerial = Math.max(this.lastSerial, serial)
     return new TimedCell(id, id.slice(0, slash), timeMs, serial)
-  }
-
-  private enqueue(cell: TimedCell): void {
-    const { queue } = this
-    let index = queue.length
-    for (; index > 0 && order(cell, queue[(index - 1) >> 1]!) < 0; index = (index - 1) >> 1) {
-      queue[index] = queue[(index - 1) >> 1]!
-    }
-    queue[index] = cell
-    cell.isQueued = true
-  }
-
-  private dequeue(): void {
-    const { queue } = this
-    queue[0]!.isQueued = false
-    const last = queue.pop()!
-    if (queue.length === 0) return
-    let index = 0
-    for (let child = 1; child < queue.length; child = 2 * index + 1) {
-      if (child + 1 < queue.length && order(queue[child + 1]!, queue[child]!) < 0) child++
-      if (order(last, queue[child]!) < 0) break
-      queue[index] = queue[child]!
-      index = child
-    }
-    queue[index] = last
   }
 }
 
