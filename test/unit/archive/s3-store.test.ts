@@ -143,6 +143,18 @@ describe('a store in a bucket', () => {
     expect(await failureOf(keysOf(store, 'a/'))).to.include("doesn't continue its listing")
   })
 
+  it('reads a token as it is, even if it looks like a number or has references and spaces', async () => {
+    const tokens = ['007', ' a&#43;&amp;lt;&#x3D; ', '']
+    const asked = []
+    const store = await servedBy(({ url }, out) => {
+      const token = tokens[asked.push(new URL(url, 'http://localhost').searchParams.get('continuation-token')) - 1]
+      const next = `<IsTruncated>${token !== ''}</IsTruncated><NextContinuationToken>${token}</NextContinuationToken>`
+      out.end(` \n<?xml version="1.0"?>\n<ListBucketResult xmlns="s3">\n${next}</ListBucketResult>`)
+    })
+    await keysOf(store, 'a/')
+    expect(asked).to.deep.equal([null, '007', ' a+&lt;= '])
+  })
+
   it('bounds a response, whether or not it announces its size', async () => {
     const options = { limits: { maxResponseBytes: 2 } }
     fake.objects.set('prod/a', abc[0]!)

@@ -2,6 +2,7 @@
  * Reads the XML documents of S3 that we need: an error, and a page of keys or of versions.
  * Runs on: the archive worker. Touches: nothing.
  */
+import { XMLParser } from 'fast-xml-parser'
 import type { ObjectVersion } from '#core/archive/object-store.js'
 
 export interface ErrorDocument {
@@ -23,56 +24,61 @@ export interface VersionPage {
   readonly next: { readonly key: string; readonly id: string } | undefined
 }
 
-const entities: Readonly<Record<string, string>> = { amp: '&', lt: '<', gt: '>', quot: '"', apos: "'" }
+type Texts = Readonly<Partial<Record<string, string>>>
+type Root = Texts & Readonly<Partial<Record<'Contents' | 'Version' | 'DeleteMarker', readonly Texts[]>>>
+
+const parser = new XMLParser({
+  // A key may look like a number, or begin with a space.
+  parseTagValue: false,
+  trimValues: false,
+  // Numeric references such as &#43; are decoded only with this option.
+  htmlEntities: true,
+  isArray: (name) => name === 'Contents' || name === 'Version' || name === 'DeleteMarker',
+})
 const maxErrorBytes = 65_536
 
 /** Returns undefined if `body` is something else. S3 may send white space first, to keep the connection open. */
 export function errorDocumentOf(body: Buffer): ErrorDocument | undefined {
-  const xml = body.toString('utf8', 0, maxErrorBytes)
-  const [code] = rootOf(xml) === 'Error' ? textsOf(xml, 'Code') : []
-  if (code === undefined) return undefined
-  return { code, message: textsOf(xml, 'Message')[0] ?? '', region: textsOf(xml, 'Region')[0] }
+  const root = rootOf(body.toString('utf8', 0, maxErrorBytes), 'Error')
+  if (typeof root?.Code !== 'string') return undefined
+  return { code: root.Code, message: typeof root.Message === 'string' ? root.Message : '', region: root.Region }
 }
 
-/** A listing with status 200 may still be invalid XML, so this checks that the document ends. */
 export function listPageOf(body: Buffer): ListPage | 'incomplete' | 'foreign' {
-  const xml = body.toString('utf8').trim()
-  if (rootOf(xml) !== 'ListBucketResult') return xml === '' ? 'incomplete' : 'foreign'
-  if (!xml.endsWith('</ListBucketResult>')) return 'incomplete'
+  const root = listingOf(body, 'ListBucketResult')
+  if (typeof root === 'string') return root
   return {
-    keys: textsOf(xml, 'Key'),
-    isTruncated: textsOf(xml, 'IsTruncated')[0]?.trim() === 'true',
-    nextToken: textsOf(xml, 'NextContinuationToken')[0] || undefined,
+    keys: (root.Contents ?? []).map(({ Key = '' }) => Key),
+    isTruncated: root.IsTruncated?.trim() === 'true',
+    nextToken: root.NextContinuationToken || undefined,
   }
 }
 
 export function versionPageOf(body: Buffer): VersionPage | 'incomplete' | 'foreign' {
+  const root = listingOf(body, 'ListVersionsResult')
+  if (typeof root === 'string') return root
+  const versions = (['Version', 'DeleteMarker'] as const).flatMap((kind) =>
+    (root[kind] ?? []).map(({ Key: key = '', VersionId: id = '', IsLatest }) => {
+      return { key, id, isLatest: IsLatest?.trim() === 'true', isMarker: kind === 'DeleteMarker' }
+    }),
+  )
+  const next = { key: root.NextKeyMarker ?? '', id: root.NextVersionIdMarker ?? '' }
+  return { versions, next: root.IsTruncated?.trim() === 'true' ? next : undefined }
+}
+
+/** A listing with status 200 may still be cut off, and the parser accepts elements that are never closed. */
+function listingOf(body: Buffer, name: string): Root | 'incomplete' | 'foreign' {
   const xml = body.toString('utf8').trim()
-  if (rootOf(xml) !== 'ListVersionsResult') return xml === '' ? 'incomplete' : 'foreign'
-  if (!xml.endsWith('</ListVersionsResult>')) return 'incomplete'
-  const first = (within: string, element: string): string => textsOf(within, element)[0] ?? ''
-  const versions = Array.from(xml.matchAll(/<(Version|DeleteMarker)>(.*?)<\/\1>/gs), ([, kind, item = '']) => ({
-    key: first(item, 'Key'),
-    id: first(item, 'VersionId'),
-    isLatest: first(item, 'IsLatest').trim() === 'true',
-    isMarker: kind === 'DeleteMarker',
-  }))
-  const next = { key: first(xml, 'NextKeyMarker'), id: first(xml, 'NextVersionIdMarker') }
-  return { versions, next: first(xml, 'IsTruncated').trim() === 'true' ? next : undefined }
+  if (xml.endsWith(`</${name}>`)) return rootOf(xml, name) ?? 'foreign'
+  return xml === '' || xml.includes(`<${name}`) ? 'incomplete' : 'foreign'
 }
 
-function rootOf(xml: string): string | undefined {
-  return /^\s*(?:<\?xml[^>]*>\s*)?<(\w+)/.exec(xml)?.[1]
-}
-
-function textsOf(xml: string, element: string): string[] {
-  return Array.from(xml.matchAll(new RegExp(`<${element}>([^<]*)</${element}>`, 'g')), ([, text]) => unescaped(text!))
-}
-
-function unescaped(text: string): string {
-  return text.replace(/&(?:(amp|lt|gt|quot|apos)|#(\d{1,7}|x[\da-fA-F]{1,6}));/g, (all, name?: string, number = '') => {
-    if (name !== undefined) return entities[name]!
-    const point = Number(`0${number}`)
-    return point <= 0x10_ffff ? String.fromCodePoint(point) : all
-  })
+function rootOf(xml: string, name: string): Root | undefined {
+  try {
+    const root: unknown = xml.includes(`<${name}`) ? parser.parse(xml)[name] : undefined
+    // An element without children is a string.
+    return typeof root === 'string' ? {} : (root as Root | undefined)
+  } catch {
+    return undefined
+  }
 }
