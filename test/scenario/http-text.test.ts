@@ -45,9 +45,12 @@ describe('text over HTTP', () => {
     const bytes = Buffer.from('{"value":"\x80"}', 'latin1')
     for (const type of ['application/json', 'application/jsonl']) {
       expect(valuesOf(await stored(bytes, `${type}; charset="windows-1252"`))).to.deep.equal(['€'])
+      const unmarked = utf16('{"value":"é"}\n', 'be')
+      expect(valuesOf(await stored(unmarked, `${type}; charset=UTF-16BE`))).to.deep.equal(['é'])
       const line = `POST /v1/topics/text-${topicCount - 1}/records`
+      expect(await http.problem(line, unmarked, typed(type))).to.contain('UTF-16 without a byte order mark')
       expect(await http.problem(line, bytes, typed(type))).to.contain("isn't UTF-8")
-      expect(await http.problem(line, utf32('{"value":1}', 'le'), typed(type))).to.contain('is in UTF-32')
+      expect(await http.problem(line, utf32('\ufeff{"value":1}', 'le'), typed(type))).to.contain('is in UTF-32')
       expect(await http.problem(line, '{"value":1,"timestamp":1700000000000.00001}', typed(type))).to.contain(
         'timestamp is',
       )

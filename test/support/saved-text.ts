@@ -14,8 +14,7 @@ export function utf32(text: string, order: 'le' | 'be'): Buffer {
   return order === 'le' ? bytes : bytes.swap32()
 }
 
-/** Forms that leave no doubt about their encoding. */
-export function markedForms(text: string): [name: string, bytes: Buffer][] {
+export function savedForms(text: string): [name: string, bytes: Buffer][] {
   const windows = text.replaceAll('\n', '\r\n')
   return [
     ['UTF-8', Buffer.from(text)],
@@ -24,10 +23,6 @@ export function markedForms(text: string): [name: string, bytes: Buffer][] {
     ['UTF-16LE with a mark', utf16(mark + windows, 'le')],
     ['UTF-16BE with a mark', utf16(mark + text, 'be')],
   ]
-}
-
-export function savedForms(text: string): [name: string, bytes: Buffer][] {
-  return [...markedForms(text), ['UTF-16LE', utf16(text, 'le')], ['UTF-16BE', utf16(text, 'be')]]
 }
 
 export function chunksOf(bytes: Buffer, chunkBytes: number): Buffer[] {

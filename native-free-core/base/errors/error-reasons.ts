@@ -37,7 +37,7 @@ export type ErrorReason =
   | 'SIGN_IN_POSTPONED'
   /** A limit on subscriptions is reached. The subject is the most that the reader could ever have under it. */
   | 'SUBSCRIPTION_LIMIT'
-  /** Input seems to be text in the encoding that is the subject. It never leaves its thread. */
+  /** Input seems to be UTF-16, but has no byte order mark. It never leaves its thread. */
   | 'UNMARKED_ENCODING'
   | 'USER_DISABLED'
 

@@ -8,21 +8,33 @@
 import { encodeUtf8, isUtf8, textOfUtf8 } from '../bytes/utf8.js'
 import { withReason } from '../errors/error-reasons.js'
 import { StreamBusError } from '../errors/streambus-error.js'
-import { detectEncoding, isEnoughToDetect } from './text-encoding.js'
 
 export interface TextOptions {
   /** For messages, such as `the body`. */
   readonly what: string
   /** A name that `isEncoding` accepts. A byte order mark overrides it. */
   readonly encoding?: string | undefined
-  /**
-   * Set if the input may not be text. Input that merely looks like UTF-16 is then refused, because converting it would
-   * be a guess.
-   */
+  /** The charset that an HTTP request declares. It applies here only to UTF-16 without a byte order mark. */
+  readonly charset?: string | undefined
+  /** Set if the input may not be text, so that a zero byte at its start is no reason to refuse it. */
   readonly mayBeBinary?: boolean
 }
 
 const nothing: Uint8Array = new Uint8Array(0)
+const headBytes = 1024
+const lineFeed = 10
+const marks: readonly (readonly [encoding: string, mark: readonly number[]])[] = [
+  ['utf-8', [0xef, 0xbb, 0xbf]],
+  ['utf-32', [0xff, 0xfe, 0, 0]],
+  ['utf-32', [0, 0, 0xfe, 0xff]],
+  ['utf-16le', [0xff, 0xfe]],
+  ['utf-16be', [0xfe, 0xff]],
+]
+
+/** Returns the byte order mark that the bytes begin with, and its encoding. */
+export function markOf(bytes: Uint8Array): (typeof marks)[number] | undefined {
+  return marks.find(([, mark]) => mark.every((byte, index) => bytes[index] === byte))
+}
 
 /** Whether the runtime knows an encoding of this name, such as `windows-1252` or `shift_jis`. */
 export function isEncoding(name: string): boolean {
@@ -62,7 +74,7 @@ export class TextReader {
     let bytes = chunk
     if (this.head !== undefined) {
       this.head = joined(this.head, chunk)
-      if (!isLast && !isEnoughToDetect(this.head)) {
+      if (!isLast && !isWholeHead(this.head)) {
         // A view would keep all of the chunk's memory.
         this.head = new Uint8Array(this.head)
         return nothing
@@ -75,18 +87,31 @@ export class TextReader {
 
   /** Chooses the conversion, and returns the length of the mark. */
   private begin(head: Uint8Array): number {
-    const { what, encoding: given, mayBeBinary = false } = this.options
-    const { encoding: found, markBytes } = detectEncoding(head, mayBeBinary && given === undefined)
-    // Only a byte order mark overrides the encoding that the user gave.
-    const encoding = markBytes === 0 ? (given ?? found) : found
+    const { what, encoding: given, charset = '', mayBeBinary = false } = this.options
+    const [marked, mark = []] = markOf(head) ?? []
+    let encoding = marked ?? given
     if (encoding === 'utf-32') throw refusal(`${what} is in UTF-32`)
-    if (mayBeBinary && given === undefined && markBytes === 0 && found !== 'utf-8') {
-      const error = refusal(`${what} looks like ${found.toUpperCase()}, but has no byte order mark`)
-      throw withReason(error, { reason: 'UNMARKED_ENCODING', subject: found })
+    if (encoding === undefined && seemsUtf16(head.subarray(0, headBytes), mayBeBinary)) {
+      const error = refusal(`${what} has zero bytes, so it seems to be UTF-16 without a byte order mark`)
+      if (!/^utf-16[lb]e$/i.test(charset)) throw withReason(error, { reason: 'UNMARKED_ENCODING' })
+      encoding = charset
     }
-    if (encoding !== 'utf-8') this.convert = converterFrom(encoding, what)
-    return markBytes
+    if (encoding !== undefined && encoding !== 'utf-8') this.convert = converterFrom(encoding, what)
+    return mark.length
   }
+}
+
+/** One line is enough, so that a slow pipe's first line doesn't wait. */
+function isWholeHead(head: Uint8Array): boolean {
+  return head.length >= headBytes || (head.includes(lineFeed) && head.length >= (head.includes(0) ? 8 : 2))
+}
+
+/** Such input is refused, because it would be stored with a zero byte beside each letter. */
+function seemsUtf16(head: Uint8Array, mayBeBinary: boolean): boolean {
+  if (!head.includes(0)) return false
+  if (!mayBeBinary && (head[0] === 0 || head[1] === 0)) return true
+  const text = /^(?=[ -~]{4}|.*\n)[\t-\uffff]*$/s
+  return ['utf-16le', 'utf-16be'].some((encoding) => text.test(new TextDecoder(encoding).decode(head)))
 }
 
 function converterFrom(encoding: string, what: string): (bytes: Uint8Array, isLast: boolean) => Uint8Array {
@@ -116,7 +141,7 @@ function joined(first: Uint8Array, second: Uint8Array): Uint8Array {
 export function utf8Of(bytes: Uint8Array, what: string, charset?: string): Uint8Array {
   // A fast path for JSON as programs send it. Every line of a body comes through here.
   if (charset === undefined && bytes[0] === 0x7b && bytes[1] !== 0) return bytes
-  const text = new TextReader({ what }).finish(bytes)
+  const text = new TextReader({ what, charset }).finish(bytes)
   if (charset === undefined || isUtf8(text, 0, text.length)) return text
   if (isEncoding(charset)) return converterFrom(charset, what)(text, true)
   throw refusal(`${what} is not UTF-8, and its charset is unknown`)

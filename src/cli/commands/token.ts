@@ -5,7 +5,7 @@
 import { appendFileSync, readFileSync, statSync } from 'node:fs'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { parseQuantity } from '#core/base/config/quantity.js'
-import { detectEncoding } from '#core/base/text/text-encoding.js'
+import { markOf } from '#core/base/text/text-reader.js'
 import { configText } from '#src/broker/config/config-text.js'
 import { ticketKeyOf } from '#src/client/sign-ticket.js'
 import { parseTokens } from '#src/broker/security/tokens-file.js'
@@ -107,7 +107,7 @@ async function addEntry(file: string, entry: string): Promise<void> {
 
 /** Converts the text to the encoding and line endings of the file that it is appended to. */
 function savedLike(file: Buffer, text: string): Buffer {
-  const { encoding } = detectEncoding(file, false)
+  const [encoding = 'utf-8'] = markOf(file) ?? []
   const lines = file.includes('\r') ? text.replaceAll('\n', '\r\n') : text
   if (encoding === 'utf-8') return Buffer.from(lines)
   const bytes = Buffer.from(lines, 'utf16le')

@@ -111,10 +111,10 @@ function utf8Of(text: TextReader, chunk: Buffer, isLast: boolean): Buffer {
     const bytes = isLast ? text.finish(chunk) : text.push(chunk)
     return bufferOf(bytes, 0, bytes.length)
   } catch (cause) {
-    const { message, reason, subject } = StreamBusError.from(cause)
+    const { message, reason } = StreamBusError.from(cause)
     const remedy =
       reason === 'UNMARKED_ENCODING'
-        ? `Add --encoding ${subject} to convert it, or --encoding binary to keep its bytes.`
+        ? 'Add --encoding utf-16le (usual on Windows) or utf-16be. If it is not text, use --encoding binary.'
         : 'Save it as UTF-8. If it is not text, use --encoding binary or --raw.'
     throw new StreamBusError('INVALID_RECORD', message, { remedy, cause })
   }

@@ -32,10 +32,11 @@ describe('TextReader', () => {
     expect(new TextReader({ what: 'it', mayBeBinary: true }).push(Buffer.from('a\n'))).to.have.length(2)
   })
 
-  it('names UTF-32 and damaged UTF-16', () => {
+  it('names UTF-32, and UTF-16 that is damaged or has no mark', () => {
     for (const order of ['le', 'be'] as const) {
-      for (const mark of ['', '\ufeff']) {
-        expect(() => utf8Of(utf32(mark + text, order), 'it')).to.throw('it is in UTF-32')
+      expect(() => utf8Of(utf32(`\ufeff${text}`, order), 'it')).to.throw('it is in UTF-32')
+      for (const unmarked of [text, '{}', '上海\n']) {
+        expect(() => utf8Of(utf16(unmarked, order), 'it')).to.throw('UTF-16 without a byte order mark')
       }
       const damaged = `it is not valid UTF-16${order.toUpperCase()}`
       expect(() => utf8Of(utf16('\ufeffa\ud83d\n', order), 'it')).to.throw(damaged)

@@ -129,7 +129,7 @@ function parseLine(call: Call, line: Uint8Array): NewRecord[] {
 async function* linesOf(call: Call, writer: RecordWriter, keptBytes = () => 0): AsyncGenerator<Uint8Array[]> {
   const maxBytes = writer.maxJsonBytes
   let begun = new ByteWriter(256)
-  const text = new TextReader({ what: 'the body' })
+  const text = new TextReader({ what: 'the body', charset: charsetOf(call) })
   for (let isLast = false; !isLast;) {
     const sent = await call.nextChunk(chunkBytes, text.heldBytes + begun.position + keptBytes())
     isLast = sent === undefined

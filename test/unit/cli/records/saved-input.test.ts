@@ -7,7 +7,7 @@ import { expect } from 'chai'
 import { inputLimits } from '#core/base/config/input-limits.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { readRecords, type SourceOptions } from '#src/cli/records/record-source.js'
-import { chunksOf, markedForms, savedForms, utf16 } from '../../../support/saved-text.js'
+import { chunksOf, savedForms, utf16 } from '../../../support/saved-text.js'
 
 type Options = Partial<SourceOptions>
 const plain: SourceOptions = { topic: 't', format: 'lines', headers: [], nullIfEmpty: false, ignorePartition: false }
@@ -41,7 +41,7 @@ async function read(input: Buffer | string, options: Options = {}, shownAs?: Buf
 
 describe('lines for produce', () => {
   it('lose their byte order mark and CRLF, and are converted from UTF-16', async () => {
-    for (const [name, bytes] of markedForms('zoë:tea\nzoë:\n\n')) {
+    for (const [name, bytes] of savedForms('zoë:tea\nzoë:\n\n')) {
       expect(await read(bytes, { keySeparator: ':', nullIfEmpty: true }), name).to.deep.equal(['zoë tea', 'zoë null'])
     }
     for (const [name, bytes] of savedForms('{"key":"é","value":1.10}\n\n{"key":"b","value":[ 1 ]}')) {
@@ -50,7 +50,7 @@ describe('lines for produce', () => {
   })
 
   it('keep bytes that are not UTF-8', async () => {
-    for (const line of ['caf\xe9', '\xff\xfe', '\xff\xfe\x00\x80x', '\0\0\0\0\x01\x06abc', 'a\0b', 'a\0b\0c', 'a\rb']) {
+    for (const line of ['caf\xe9', 'x\xff\xfe', '\0\0\0\0\x01\x06abc', 'a\0b', 'a\0b\0c', 'a\rb']) {
       expect(await read(latin1(`${line}\nnext\n`), {}, 'latin1')).to.deep.equal([line, 'next'])
     }
   })
@@ -62,7 +62,12 @@ describe('lines for produce', () => {
   })
 
   it('are refused where the encoding or the line ends would be a guess', async () => {
-    expect((await read(utf16('one\ntwo\n', 'le'))).join()).to.match(/^the input looks like UTF-16LE.*utf-16le/)
+    for (const format of ['lines', 'ndjson', 'csv'] as const) {
+      for (const bytes of [utf16('one\ntwo\n', 'le'), utf16('一月\r\n二月\r\n', 'be'), utf16('only', 'le')]) {
+        const [first] = await read(bytes, { format })
+        expect(first).to.match(/UTF-16 without a byte order mark \| Add --encoding utf-16le.*Nothing was sent/)
+      }
+    }
     expect(await read(utf16('one\ntwo\n', 'le'), { encoding: 'utf-16le' })).to.deep.equal(['one', 'two'])
     expect((await read('one\rtwo\r')).join()).to.match(/^the lines of the input end with CR alone/)
   })
