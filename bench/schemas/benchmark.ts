@@ -62,7 +62,7 @@ export const benchmark = defineBenchmark({
       rows,
       async start({ root, folder }) {
         const broker = await startBrokerOf(root, mkdtempSync(join(folder, 'data-')))
-        const registry = new RegistryHttp(`http://${broker.address}/v1/registry`, async () => ({}))
+        const registry = new RegistryHttp({ url: `http://${broker.address}/v1/registry` })
         await registry.send('POST', `/subjects/${topic}-value/versions`, { schema })
         return broker
       },

@@ -60,5 +60,6 @@ function otherRegistry(url: string, configFile: string | undefined): RegistryHtt
   }
   const properties = propertiesOf(configFile === undefined ? '' : readGiven('--kafka-config', configFile))
   const auth = properties.get('basic.auth.user.info') ?? properties.get('schema.registry.basic.auth.user.info')
-  return new RegistryHttp(url, async () => ({ auth }))
+  const headers = auth ? { authorization: `Basic ${Buffer.from(auth).toString('base64')}` } : {}
+  return new RegistryHttp({ url, headers })
 }

@@ -12,10 +12,5 @@ export async function ownRegistry(invocation: Invocation): Promise<RegistryHttp>
   const { url } = parseServerAddress(await withBroker(invocation, async ({ server }) => server))
   const { tls } = invocation.target()
   const { token } = renewingTarget(invocation)
-  return new RegistryHttp(`${url.replace(/^ws/, 'http')}v1/registry`, async () => ({
-    ...tls,
-    servername: tls?.serverName,
-    headers:
-      token === undefined ? {} : { authorization: `Bearer ${typeof token === 'string' ? token : await token()}` },
-  }))
+  return new RegistryHttp({ url: `${url.replace(/^ws/, 'http')}v1/registry`, tls, token })
 }

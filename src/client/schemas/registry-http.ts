@@ -18,8 +18,12 @@ interface HttpRequest {
   readonly signal: AbortSignal
 }
 
-/** The status is 0 if no answer came. */
-type Answer = readonly [status: number, text: string]
+/** The part of a `Response` that a request with certificates has too. */
+export interface HttpAnswer {
+  readonly status: number
+  readonly body: unknown
+  text(): Promise<string>
+}
 
 const backoff = { firstMs: 50, maxMs: 2000 }
 const attemptMs = 10_000
@@ -41,7 +45,10 @@ export async function ask<Result>(locate: Locate, path: string, body?: object): 
   for (let attempt = 0; ; attempt++) {
     const { timeoutMs = 30_000, ...options } = await locate()
     const url = options.url.replace(/\/$/, '') + path
-    const [status, text] = await send(url, options, body, Math.min(attemptMs, timeoutMs))
+    const request = await requestOf(body === undefined ? 'GET' : 'POST', options, body, Math.min(attemptMs, timeoutMs))
+    const [status, text] = await send(url, request, options.tls)
+      .then(async (answer) => [answer.status, await answer.text()] as const)
+      .catch((error: unknown) => [0, String((error as Error).cause ?? error)] as const)
     const json = parsed(text)
     if (status === 200 && json !== undefined) return json as Result
     // A plain 404 means a wrong URL, and says nothing about a schema.
@@ -72,10 +79,15 @@ function parsed(text: string): { error_code?: number; message?: string } | undef
   }
 }
 
-async function send(url: string, options: RegistryOptions, body: object | undefined, limitMs: number): Promise<Answer> {
+export async function requestOf(
+  method: string,
+  options: RegistryOptions,
+  body: object | undefined,
+  limitMs: number,
+): Promise<HttpRequest> {
   const token = (typeof options.token === 'function' ? await options.token() : options.token)?.trim()
-  const request: HttpRequest = {
-    method: body === undefined ? 'GET' : 'POST',
+  return {
+    method,
     headers: {
       ...(body && { 'content-type': 'application/json' }),
       ...(token && { authorization: `Bearer ${token}` }),
@@ -84,14 +96,11 @@ async function send(url: string, options: RegistryOptions, body: object | undefi
     body: body === undefined ? null : JSON.stringify(body),
     signal: AbortSignal.timeout(limitMs),
   }
-  try {
-    const hasCertificates = options.tls !== undefined && url.startsWith('https:') && 'process' in globalThis
-    if (hasCertificates) return await sendWithCertificates(url, request, options.tls)
-    const response = await fetch(url, { ...request, redirect: 'manual' })
-    return [response.status, await response.text()]
-  } catch (error) {
-    return [0, String((error as Error).cause ?? error)]
-  }
+}
+
+export function send(url: string, request: HttpRequest, tls: TlsOptions | undefined): Promise<HttpAnswer> {
+  const hasCertificates = tls !== undefined && url.startsWith('https:') && 'process' in globalThis
+  return hasCertificates ? sendWithCertificates(url, request, tls) : fetch(url, { ...request, redirect: 'manual' })
 }
 
 /** The part of Node.js that `sendWithCertificates` uses. Pages are compiled without its types. */
@@ -107,14 +116,18 @@ interface NodeModules {
 }
 
 /** `fetch` takes no certificates. An import of the module would break the bundles of pages. */
-function sendWithCertificates(url: string, { body, ...request }: HttpRequest, tls: TlsOptions): Promise<Answer> {
+async function sendWithCertificates(
+  url: string,
+  { body, ...request }: HttpRequest,
+  tls: TlsOptions,
+): Promise<HttpAnswer> {
   const node: NodeModules = Reflect.get(globalThis, 'process')
   const https = node.getBuiltinModule('node:https')
   const { text } = node.getBuiltinModule('node:stream/consumers')
   const given = Object.entries({ ...tls, servername: tls.serverName }).filter(([, value]) => value !== undefined)
   return new Promise((resolve, reject) => {
     const sent = https.request(url, { ...Object.fromEntries(given), ...request }, (response) => {
-      text(response).then((content) => resolve([response.statusCode ?? 0, content]), reject)
+      resolve({ status: response.statusCode ?? 0, body: response, text: () => text(response) })
     })
     sent.on('error', reject).end(body)
   })

@@ -1,11 +1,11 @@
 /**
- * Calls a schema registry over HTTP: ours, or any other with Confluent's API.
+ * The calls that commands make to a schema registry: ours, or any other with Confluent's API. They are not retried.
  * Runs on: main. Touches: the network.
  */
-import { request as httpRequest, type IncomingMessage } from 'node:http'
-import { request as httpsRequest, type RequestOptions } from 'node:https'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { Reference, SchemaType } from '#core/wire/schemas/registry-rows.js'
+import { requestOf, send } from '#src/client/schemas/registry-http.js'
+import type { RegistryOptions } from '#src/client/schemas/schema-types.js'
 
 export interface RegisteredVersion {
   readonly subject: string
@@ -32,12 +32,12 @@ export function statusOf(error: unknown): number | undefined {
 
 export class RegistryHttp {
   readonly url: string
-  private readonly optionsOf: () => Promise<RequestOptions>
+  private readonly options: RegistryOptions
 
-  /** `optionsOf` returns the login and the TLS settings. */
-  constructor(url: string, optionsOf: () => Promise<RequestOptions>) {
-    this.url = url.replace(/\/+$/, '')
-    this.optionsOf = optionsOf
+  constructor(options: RegistryOptions) {
+    this.url = options.url.replace(/\/+$/, '')
+    // Without this header, Confluent Cloud leaves out the GUID.
+    this.options = { ...options, headers: { ...options.headers, 'confluent-accept-unknown-properties': 'true' } }
   }
 
   /** Returns undefined if the registry doesn't have it. */
@@ -50,7 +50,8 @@ export class RegistryHttp {
 
   async send<Answer>(method: string, path: string, body?: object): Promise<Answer> {
     const { status, text } = await this.exchange(method, path, body).catch((cause: unknown) => {
-      const what = `the registry at ${this.url} doesn't answer: ${Object(cause).message || Object(cause).code}`
+      const { message, code } = Object(Object(cause).cause ?? cause)
+      const what = `the registry at ${this.url} doesn't answer: ${message || code}`
       throw new StreamBusError('NETWORK_EXCEPTION', what, { cause, remedy: 'Check its address and certificate.' })
     })
     let answer: Answer | undefined
@@ -67,30 +68,19 @@ export class RegistryHttp {
         : new StreamBusError(
             'INVALID_REQUEST',
             `${this.url} answers with status ${status}, and not as a schema registry`,
-            { remedy: 'Check the address and the login. StreamBus has a registry from release 0.18 on.' },
+            { remedy: 'Check the address and the login.' },
           )
     throw Object.assign(error, { status })
   }
 
-  private async exchange(
-    method: string,
-    path: string,
-    body: object | undefined,
-  ): Promise<{ status: number; text: string }> {
-    const options = { ...(await this.optionsOf()), method, signal: AbortSignal.timeout(timeoutMs) }
-    const response = await new Promise<IncomingMessage>((resolve, reject) => {
-      const request = (this.url.startsWith('https:') ? httpsRequest : httpRequest)(this.url + path, options, resolve)
-      request
-        .setHeader('content-type', 'application/vnd.schemaregistry.v1+json')
-        // Without it, Confluent Cloud leaves out the GUID.
-        .setHeader('confluent-accept-unknown-properties', 'true')
-        .on('error', reject)
-        .end(JSON.stringify(body))
-    })
-    let text = ''
-    for await (const piece of response.setEncoding('utf8')) {
-      if ((text += piece).length > maxAnswerBytes) throw new Error(`its answer exceeds ${maxAnswerBytes} bytes`)
+  private async exchange(method: string, path: string, body?: object): Promise<{ status: number; text: string }> {
+    const answer = await send(this.url + path, await requestOf(method, this.options, body, timeoutMs), this.options.tls)
+    const pieces: Uint8Array[] = []
+    let sizeBytes = 0
+    for await (const piece of (answer.body ?? []) as AsyncIterable<Uint8Array>) {
+      if ((sizeBytes += piece.length) > maxAnswerBytes) throw new Error(`its answer exceeds ${maxAnswerBytes} bytes`)
+      pieces.push(piece)
     }
-    return { status: response.statusCode ?? 0, text }
+    return { status: answer.status, text: Buffer.concat(pieces).toString() }
   }
 }
