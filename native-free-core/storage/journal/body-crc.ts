@@ -33,7 +33,7 @@ function shiftFor(digit: number, n: number): number {
 }
 
 /** Returns the CRC of two runs of bytes, one after the other, from the CRC of each. */
-function join(first: number, second: number, secondBytes: number): number {
+export function joinCrcs(first: number, second: number, secondBytes: number): number {
   let crc = first | 0
   for (let n = 0, rest = secondBytes; rest !== 0; n++, rest >>>= 8) {
     const digit = rest & 255
@@ -69,10 +69,10 @@ export class BodyCrc {
     let at = start
     for (let index = 0; index < count; index += 3) {
       const partStart = parts[index]!
-      crc = join(crc, this.crc(bytes, at, partStart), partStart - at)
+      crc = joinCrcs(crc, this.crc(bytes, at, partStart), partStart - at)
       at = parts[index + 1]!
-      crc = join(crc, parts[index + 2]!, at - partStart)
+      crc = joinCrcs(crc, parts[index + 2]!, at - partStart)
     }
-    return join(crc, this.crc(bytes, at, end), end - at)
+    return joinCrcs(crc, this.crc(bytes, at, end), end - at)
   }
 }

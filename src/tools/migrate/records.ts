@@ -5,6 +5,7 @@
  */
 import { defaultMaxDecompressedBytes } from '#core/base/config/buffer-sizes.js'
 import { writeInt64 } from '#core/base/bytes/int64.js'
+import { joinCrcs } from '#core/storage/journal/body-crc.js'
 import { crc32c } from '#core/storage/log/crc32c.js'
 import {
   BatchAttribute,
@@ -18,7 +19,6 @@ import {
 import { sizeOfVarint32, sizeOfVarint64, VarintCursor, writeVarint32, writeVarint64 } from '#core/storage/log/varint.js'
 import { compressWith, decompressWith } from '#src/client/compression.js'
 import { nodePlatform } from '#src/client/platform/node-platform.js'
-import { shiftedChange } from './crc-shift.js'
 import { failure } from './failure.js'
 
 export const decompress = decompressWith(nodePlatform)
@@ -156,8 +156,9 @@ export function seal(batch: RecordBatchView, stamp: Stamp, lastOffsetDelta = bat
   writeInt64(view, position + BatchLayout.producerIdAt, producerId)
   view.setInt16(position + BatchLayout.producerEpochAt, producerId < 0 ? -1 : 0)
   view.setInt32(position + BatchLayout.baseSequenceAt, baseSequence)
-  const change = shiftedChange(before ^ crc32c(bytes, start, end), sizeBytes - batchHeaderBytes)
-  view.setInt32(position + BatchLayout.crcAt, batch.crc ^ change)
+  // A CRC is linear, so the change of the header's CRC is joined in, and the records aren't read again.
+  const change = before ^ crc32c(bytes, start, end)
+  view.setUint32(position + BatchLayout.crcAt, joinCrcs(change, batch.crc, sizeBytes - batchHeaderBytes))
   return bytes.subarray(position, position + sizeBytes)
 }
 
