@@ -8,18 +8,15 @@ import { queueLimits } from '#core/base/config/queue-limits.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { TopicImage } from '#core/cluster/metadata/metadata-image.js'
 import type { Asked, Letter, LetterOrder } from '#core/coordinators/share/messages.js'
-import { delayHeader } from '#core/storage/log/delayed-record.js'
 import type { RecordReader } from '#core/storage/log/record-batch.js'
 import { RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'
 import {
-  deadLetterPrefix,
-  headersOf,
+  isDroppedFromLetter,
   isLetterHeader,
   isRefusalOfContent,
-  kafkaLetterPrefix,
   type LetterOrigin,
-  omittedHeader,
-  originHeaders,
+  omission,
+  queueLetterHeaders,
 } from '#core/wire/protocol/dead-letter-headers.js'
 import { keepLetters } from '../admission/letter-topics.js'
 import { wholeBatch } from '../admission/write-rules.js'
@@ -118,7 +115,7 @@ class LetterWriter {
     const headers = this.headersOf({ ...letter, reason }, timestampMs)
     const copy = order.copiesRecord ? record : undefined
     const place = placeIn(target, copy?.key ?? null, letter.partition)
-    const isDropped = (name: string): boolean => name === delayHeader || isLetterHeader(name)
+    const isDropped = (name: string): boolean => isDroppedFromLetter(name) || isLetterHeader(name)
     const written =
       copy === undefined
         ? this.writeBare(place, withHeaders(emptyRecord, headers))
@@ -134,12 +131,9 @@ class LetterWriter {
 
   private async writeWithout(place: Place, letter: Letter, timestampMs: number, cause: StreamBusError) {
     const write = (reason: string, why: string) =>
-      this.writeBare(
-        place,
-        bareRecord(place, [...this.headersOf({ ...letter, reason }, timestampMs), [omittedHeader, why]]),
-      )
+      this.writeBare(place, bareRecord(place, [...this.headersOf({ ...letter, reason }, timestampMs), omission(why)]))
     try {
-      await write(letter.reason, cause.message.slice(0, problemCharacters))
+      await write(letter.reason, cause.message)
     } catch (error) {
       if (!isRefusalOfContent(StreamBusError.from(error))) throw error
       await write(letter.reason.slice(0, queueLimits.shortReasonCharacters), cause.name)
@@ -147,14 +141,7 @@ class LetterWriter {
   }
 
   private headersOf(letter: Letter, timestampMs: number): [string, string][] {
-    const { attempts, reason } = letter
-    const origin = this.originOf(letter, timestampMs)
-    const { topic, partition, offset, group } = origin
-    return [
-      ...originHeaders(origin),
-      ...headersOf(deadLetterPrefix, { attempts, reason }),
-      ...headersOf(kafkaLetterPrefix, { topic, partition, offset, group, 'delivery.count': attempts, message: reason }),
-    ]
+    return queueLetterHeaders(this.originOf(letter, timestampMs), letter.attempts, letter.reason)
   }
 
   private originOf(letter: Letter, timestampMs: number): LetterOrigin {

@@ -3,7 +3,7 @@
  * `streambus-delay` is due at its timestamp.
  * Runs on: every thread, and browsers. Touches: the bytes it is given.
  */
-import { delayHeader } from './delay-header.js'
+import { delayHeader } from '#core/wire/protocol/delay-header.js'
 import { murmur2 } from './murmur2.js'
 import type { RecordReader } from './record-batch.js'
 import { VarintCursor } from './varint.js'

@@ -8,6 +8,7 @@
  */
 import { textOfUtf8 } from '#core/base/bytes/utf8.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { delayHeader } from './delay-header.js'
 
 /** The name prefix of the headers that a dead letter has in addition to the record's own. */
 export const deadLetterPrefix = 'dead-letter-'
@@ -21,6 +22,14 @@ export const coversHeader = 'dead-letter-again-offset'
 export const addsHeader = 'dead-letter-again-from'
 /** Says why a letter lacks its record's key, value and headers. */
 export const omittedHeader = 'dead-letter-omitted'
+
+/**
+ * The highest limit that a topic may have. The original topic's limit is not enough, because a letter has more headers
+ * and the record may have been compressed there.
+ */
+export const maxLetterBytes = 16_777_216
+/** The settings of a new dead-letter topic. A letter is unfinished work, so it does not expire. */
+export const letterTopicConfigs = { 'retention.ms': -1, 'max.message.bytes': maxLetterBytes }
 
 /** No name is longer, so more would only take memory. */
 const maxFactBytes = 32_767
@@ -41,7 +50,8 @@ export interface LetterFacts {
   readonly omitted: string
   readonly isOfQueue: boolean
   readonly isMark: boolean
-  /** These two are a mark's `coversHeader` and `addsHeader`. */
+  /** These three are a mark's `againHeader`, `coversHeader` and `addsHeader`. */
+  readonly againGroup: string | undefined
   readonly coveredOffset: number | undefined
   readonly addsFrom: string | undefined
 }
@@ -50,6 +60,11 @@ export type LetterOrigin = Pick<LetterFacts, 'topic' | 'partition' | 'offset' | 
 
 export function isLetterHeader(name: string): boolean {
   return name.startsWith(deadLetterPrefix) || name.startsWith(kafkaLetterPrefix)
+}
+
+/** A record that was sent back has old dead-letter headers, and a letter is never delayed. */
+export function isDroppedFromLetter(name: string): boolean {
+  return name.startsWith(deadLetterPrefix) || name === delayHeader
 }
 
 /** Returns undefined for a record that is neither a letter nor a mark. */
@@ -78,6 +93,7 @@ export function letterFactsOf(
     omitted: textOf('omitted'),
     isOfQueue: texts.get(`${kafkaLetterPrefix}group`) === group,
     isMark: texts.has(againHeader),
+    againGroup: texts.get(againHeader),
     coveredOffset: texts.has(coversHeader) ? Number(texts.get(coversHeader)) : undefined,
     addsFrom: texts.get(addsHeader),
   }
@@ -93,7 +109,23 @@ export function originHeaders({ topic, partition, offset, timestampMs, group }: 
   return headersOf(deadLetterPrefix, { topic, partition, offset, 'timestamp-ms': timestampMs, group })
 }
 
-export function headersOf(prefix: string, facts: Readonly<Record<string, string | number>>): [string, string][] {
+/** The headers that a letter has in addition to its record's. */
+export function letterHeaders(origin: LetterOrigin, attempts: number, reason: string): [string, string][] {
+  return [...originHeaders(origin), ...headersOf(deadLetterPrefix, { attempts, reason })]
+}
+
+/** A queue's letters also have the headers that Kafka gives the letters of a share group. */
+export function queueLetterHeaders(origin: LetterOrigin, attempts: number, reason: string): [string, string][] {
+  const { topic, partition, offset, group } = origin
+  const facts = { topic, partition, offset, group, 'delivery.count': attempts, message: reason }
+  return [...letterHeaders(origin, attempts, reason), ...headersOf(kafkaLetterPrefix, facts)]
+}
+
+export function omission(why: string): [string, string] {
+  return [omittedHeader, why.slice(0, 300)]
+}
+
+function headersOf(prefix: string, facts: Readonly<Record<string, string | number>>): [string, string][] {
   return Object.entries(facts).map(([name, fact]) => [prefix + name, String(fact)])
 }
 

@@ -9,14 +9,16 @@
 import { encodeUtf8 } from '#core/base/bytes/utf8.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { Api, writeKeepDeadLettersRequest } from '#core/wire/protocol/codecs.generated.js'
-import { delayHeader } from '#core/storage/log/delay-header.js'
 import {
   againHeader,
   deadLetterPrefix,
-  headersOf,
+  isDroppedFromLetter,
   isRefusalOfContent,
-  omittedHeader,
-  originHeaders,
+  letterFactsOf,
+  letterHeaders,
+  letterTopicConfigs,
+  maxLetterBytes,
+  omission,
 } from '#core/wire/protocol/dead-letter-headers.js'
 import { keptLettersProtocolVersion } from '#core/wire/protocol/protocol-version.js'
 import type { NewTopic } from '../admin-types.js'
@@ -29,11 +31,6 @@ import { reasonOf } from './failure-reason.js'
 
 export { againHeader, deadLetterPrefix }
 export { maxReasonLength, reasonOf } from './failure-reason.js'
-/**
- * The highest limit that a topic may have. The original topic's limit is not enough, because a letter has more headers
- * and the record may have been compressed there.
- */
-export const maxLetterBytes = 16 * 1024 * 1024
 /** No topic takes a record with more. */
 const maxHeaders = 10_000
 
@@ -58,13 +55,9 @@ export class DeadLetters {
     this.group = group
   }
 
-  /**
-   * Creates the topic if it is missing, rather than waiting for the first record to fail. A letter is unfinished work,
-   * so it does not expire.
-   */
+  /** Creates the topic if it is missing, rather than waiting for the first record to fail. */
   async prepare(): Promise<void> {
-    const configs = { 'retention.ms': -1, 'max.message.bytes': maxLetterBytes }
-    await this.client.admin().createTopic({ name: this.topic, ifNotExists: true, configs })
+    await this.client.admin().createTopic({ name: this.topic, ifNotExists: true, configs: letterTopicConfigs })
     await keepRecords(this.client.connection, this.topic)
   }
 
@@ -128,18 +121,19 @@ export function deadLetterOf(
   attempts: number,
 ): Letter {
   const { topic, partition, offset, timestampMs, key, value, headers } = record
-  // A record that was sent back has old dead-letter headers, and a letter is never delayed.
-  const own = headers.filter((header) => !header.key.startsWith(deadLetterPrefix) && header.key !== delayHeader)
-  const origin = originHeaders({ topic, partition, offset, timestampMs, group: to.group ?? '' })
-  const facts = [...origin, ...headersOf(deadLetterPrefix, { attempts, reason: reasonOf(error) })]
+  const own = headers.filter((header) => !isDroppedFromLetter(header.key))
+  const facts = letterHeaders(
+    { topic, partition, offset, timestampMs, group: to.group ?? '' },
+    attempts,
+    reasonOf(error),
+  )
   return { topic: to.topic, key, value, headers: [...own, ...facts] }
 }
 
 const factsOf = ({ headers }: Letter): Fact[] => headers.filter((header): header is Fact => Array.isArray(header))
 
 function withoutContent(letter: Letter, why: string): Letter {
-  const headers = [...factsOf(letter), [omittedHeader, why.slice(0, 300)] as const]
-  return { topic: letter.topic, key: null, value: null, headers }
+  return { topic: letter.topic, key: null, value: null, headers: [...factsOf(letter), omission(why)] }
 }
 
 /**
@@ -181,18 +175,10 @@ export function isDeadLetter(record: ConsumedRecord): boolean {
 
 /** Returns undefined if the letter was not sent back to this group. */
 export function sentBack(letter: ConsumedRecord, group: string): SentBackRecord | undefined {
-  const textOf = (name: string) => new TextDecoder().decode(letter.header(name))
-  if (textOf(againHeader) !== group) return undefined
-  const numberOf = (name: string) => Number(textOf(deadLetterPrefix + name))
-  const offset = numberOf('offset')
-  const place = {
-    topic: textOf(`${deadLetterPrefix}topic`),
-    partition: numberOf('partition'),
-    offset,
-    nextOffset: offset + 1,
-    timestampMs: numberOf('timestamp-ms'),
-    storedOffset: letter.offset,
-  }
+  const facts = letterFactsOf(letter.headers)
+  if (facts?.againGroup !== group) return undefined
+  const { topic, partition, offset, timestampMs } = facts
+  const place = { topic, partition, offset, nextOffset: offset + 1, timestampMs, storedOffset: letter.offset }
   const fields = Object.entries(place).map(([name, value]) => [name, { value, enumerable: true }])
   return Object.create(letter, Object.fromEntries(fields) as PropertyDescriptorMap) as SentBackRecord
 }

@@ -214,7 +214,8 @@ describe('run', () => {
 
     it('moves the record to the dead letters, with its origin and the reason, and goes on', async () => {
       broker.addTopic('t')
-      await producer.send({ topic: 't', key: 'k', value: 'bad', headers: { own: '1', 'dead-letter-reason': 'old' } })
+      const given = { own: '1', '__dlq.errors.group': 'of a queue', 'dead-letter-reason': 'old' }
+      await producer.send({ topic: 't', key: 'k', value: 'bad', headers: given })
       await producer.send({ topic: 't', value: 'good' })
       const seen: unknown[] = []
       const consumer = client.consumer({ topic: 't', untilEnd: true })
@@ -236,6 +237,7 @@ describe('run', () => {
       const headers = Object.fromEntries(letters[0]!['headers'] as [string, string][])
       expect(headers).to.include({
         own: '1',
+        '__dlq.errors.group': 'of a queue',
         'dead-letter-topic': 't',
         'dead-letter-partition': '0',
         'dead-letter-offset': '0',

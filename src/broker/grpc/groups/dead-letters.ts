@@ -3,7 +3,6 @@
  * Runs on: main. Touches: the shards through the call, with the caller's rights.
  */
 import { create, toBinary } from '@bufbuild/protobuf'
-import { textOfUtf8 } from '#core/base/bytes/utf8.js'
 import { recordTimeMs } from '#core/base/chaos/true-time.js'
 import type { TopicImage } from '#core/cluster/metadata/metadata-image.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
@@ -19,10 +18,15 @@ import {
 } from '#core/frontend/queues/letter-records.js'
 import { fetchOnce } from '#core/frontend/reads/fetch-once.js'
 import { RecordBatchView, type RecordReader } from '#core/storage/log/record-batch.js'
-import { delayHeader } from '#core/storage/log/delayed-record.js'
 import { RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'
-import { isRefusalOfContent, omittedHeader } from '#core/wire/protocol/dead-letter-headers.js'
-import { againHeader, deadLetterPrefix, maxLetterBytes } from '#src/client/processing/dead-letters.js'
+import {
+  isDroppedFromLetter,
+  isRefusalOfContent,
+  letterFactsOf,
+  letterHeaders,
+  letterTopicConfigs,
+  omission,
+} from '#core/wire/protocol/dead-letter-headers.js'
 import { OriginSchema } from '../generated/streambus.generated.js'
 import type { GrpcCall } from '../grpc-call.js'
 import { ensureTopic, entriesOf } from '../methods/admin.js'
@@ -42,9 +46,9 @@ export class DeadLetters {
     this.group = group
   }
 
-  /** Creates the topic if it is missing. A letter is unfinished work, so it does not expire. */
+  /** Creates the topic if it is missing. */
   async prepare(): Promise<void> {
-    const configs = entriesOf({ 'retention.ms': -1, 'max.message.bytes': maxLetterBytes })
+    const configs = entriesOf(letterTopicConfigs)
     await ensureTopic(this.call, { name: this.topic, partitions: 1, replicationFactor: -1, configs })
     const { services } = this.call
     // A member without this right fails when it has a letter to store.
@@ -60,16 +64,11 @@ export class DeadLetters {
 
   /** Returns undefined unless the letter was sent back to this group. */
   sentBack(letter: RecordReader): SentBack | undefined {
-    const facts = factsOf(letter)
-    if (facts.get(againHeader) !== this.group) return undefined
-    const numberOf = (name: string): number =>
-      Number(/^\d{1,15}$/.exec(facts.get(deadLetterPrefix + name) ?? '')?.[0] ?? 0)
-    const place = {
-      topic: facts.get(`${deadLetterPrefix}topic`) ?? this.topic,
-      partition: numberOf('partition') >>> 0,
-      offset: BigInt(numberOf('offset')),
-    }
-    return { origin: toBinary(OriginSchema, create(OriginSchema, place)), timestampMs: numberOf('timestamp-ms') }
+    const facts = letterFactsOf(letter.headers)
+    if (facts?.againGroup !== this.group) return undefined
+    const { topic, partition, offset, timestampMs } = facts
+    const place = { topic, partition: wholeOf(partition) >>> 0, offset: BigInt(wholeOf(offset)) }
+    return { origin: toBinary(OriginSchema, create(OriginSchema, place)), timestampMs: wholeOf(timestampMs) }
   }
 
   private async storeNow(source: TopicImage, { partition, offset, attempts, reason }: Failure): Promise<boolean> {
@@ -78,24 +77,19 @@ export class DeadLetters {
     const record = await this.read(source, partition, offset)
     if (record === undefined) return false
     // A letter that fails again keeps its origin.
-    const earlier = source.name === this.topic ? factsOf(record) : undefined
-    const origin = Object.entries({ topic: source.name, partition, offset, 'timestamp-ms': record.timestamp })
-    const facts = [
-      ...origin.map(([name, fact]) => [name, earlier?.get(deadLetterPrefix + name) ?? fact]),
-      ...Object.entries({ group, attempts, reason }),
-    ]
-    const texts = facts.map(([name, fact]) => [deadLetterPrefix + name, String(fact)] as const)
+    const earlier = source.name === this.topic ? letterFactsOf(record.headers) : undefined
+    const origin = earlier ?? { topic: source.name, partition, offset, timestampMs: record.timestamp }
+    const texts = letterHeaders({ ...origin, group }, attempts, reason)
     const place = placeIn(call.services.topicNamed(call, this.topic), record.key, partition)
     const write = ({ key, value, headers }: Draft): Promise<number> => {
       const builder = new RecordBatchBuilder(0)
       builder.append(key, value, recordTimeMs(call.services.context.loop), headers)
       return call.produce(partitionIdAt(place), builder.finish())
     }
-    const copy = copyOf(record, (name) => name.startsWith(deadLetterPrefix) || name === delayHeader)
-    await write(withHeaders(copy, texts)).catch((thrown: unknown) => {
+    await write(withHeaders(copyOf(record, isDroppedFromLetter), texts)).catch((thrown: unknown) => {
       const error = StreamBusError.from(thrown)
       if (!isRefusalOfContent(error)) throw error
-      return write(bareRecord(place, [...texts, [omittedHeader, error.message.slice(0, 300)]]))
+      return write(bareRecord(place, [...texts, omission(error.message)]))
     })
     return true
   }
@@ -119,7 +113,7 @@ export class DeadLetters {
   }
 }
 
-function factsOf({ headers }: RecordReader): Map<string, string> {
-  const facts = headers.filter(({ key }) => key.startsWith(deadLetterPrefix))
-  return new Map(facts.map(({ key, value }) => [key, value === null ? '' : textOfUtf8(value, 0, value.length)]))
+/** Any producer can write a letter's headers. */
+function wholeOf(fact: number): number {
+  return Number.isSafeInteger(fact) && fact >= 0 ? fact : 0
 }

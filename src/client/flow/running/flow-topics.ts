@@ -2,8 +2,9 @@
  * Creates a flow's own topics, and checks that all records of a key will meet in one partition.
  * Runs on: main thread of clients. Touches: the connection.
  */
+import { maxLetterBytes } from '#core/wire/protocol/dead-letter-headers.js'
 import type { TopicInfo } from '#core/wire/protocol/codecs.generated.js'
-import { DeadLetters, maxLetterBytes } from '../../processing/dead-letters.js'
+import { DeadLetters } from '../../processing/dead-letters.js'
 import { maxAheadMs, usage } from '../checks.js'
 import type { Source, Stage } from '../graph.js'
 import type { TimeLimits } from '../task.js'
