@@ -5,7 +5,7 @@
 import { encodeUtf8 } from '#core/base/bytes/utf8.js'
 import { isCompacted } from '#core/base/config/topic-config.js'
 import type { TopicImage } from '#core/cluster/metadata/metadata-image.js'
-import { partitionForKey } from '#core/storage/log/murmur2.js'
+import { choosePartition } from '#core/storage/log/murmur2.js'
 import type { RecordReader } from '#core/storage/log/record-batch.js'
 import type { HeaderBytes } from '#core/storage/log/record-batch-builder.js'
 import { againHeader, coversHeader, type LetterOrigin, originHeaders } from '#core/wire/protocol/dead-letter-headers.js'
@@ -31,8 +31,7 @@ export function partitionIdAt({ topic, partition }: Place): number {
 
 /** Returns where a record belongs that had `partition` in another topic. */
 export function placeIn(topic: TopicImage, key: Uint8Array | null, partition: number): Place {
-  const { length } = topic.partitions
-  return { topic, partition: key === null ? partition % length : partitionForKey(key, length) }
+  return { topic, partition: choosePartition(key, topic.partitions.length, partition) }
 }
 
 export function withHeaders(draft: Draft, texts: Texts): Draft {

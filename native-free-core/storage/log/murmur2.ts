@@ -31,3 +31,14 @@ export function murmur2(bytes: Uint8Array, start = 0, end = bytes.length): numbe
 export function partitionForKey(key: Uint8Array, partitionCount: number, start?: number, end?: number): number {
   return (murmur2(key, start, end) & 0x7fffffff) % partitionCount
 }
+
+/** A record without a key goes by `turn`, which each protocol counts in its own way. */
+export function choosePartition(
+  key: Uint8Array | null,
+  partitionCount: number,
+  turn: number,
+  start?: number,
+  end?: number,
+): number {
+  return key === null ? turn % partitionCount : partitionForKey(key, partitionCount, start, end)
+}

@@ -7,7 +7,7 @@ import { jsonBytesOf, maxMessageBytesOf } from '../../requests/batch-size.js'
 import { hasLevel10 } from '#core/cluster/metadata/feature-level.js'
 import { crc32cOf } from '#core/storage/log/crc32c.js'
 import { SequenceMark, withSequenceMark } from '#core/storage/log/record-batch.js'
-import { partitionForKey } from '#core/storage/log/murmur2.js'
+import { choosePartition } from '#core/storage/log/murmur2.js'
 import { RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'
 import type { TopicImage } from '#core/cluster/metadata/metadata-image.js'
 import type { Call } from '../call.js'
@@ -37,7 +37,7 @@ export class RecordWriter {
   private readonly producer: Producer | undefined
   private readonly namedPartition: number | undefined
   /** One partition for the whole request, so that its records keep their order. A retry gets the same one. */
-  private readonly keylessPartition: number
+  private readonly turn: number
   private readonly builders = new Map<number, RecordBatchBuilder>()
   private checksum = 0
 
@@ -47,8 +47,7 @@ export class RecordWriter {
     this.producer = producer
     this.namedPartition =
       partition === undefined ? undefined : call.services.partitionNamed(call, topic.name, partition).partition
-    const turn = producer === undefined ? keylessTurn++ : producer.producerId + producer.producerEpoch
-    this.keylessPartition = turn % topic.partitions.length
+    this.turn = producer === undefined ? keylessTurn++ : producer.producerId + producer.producerEpoch
     this.maxBatchBytes = maxMessageBytesOf(topic)
     this.maxJsonBytes = jsonBytesOf(topic)
   }
@@ -110,9 +109,7 @@ export class RecordWriter {
   }
 
   private partitionOf(key: Uint8Array | null): number {
-    return (
-      this.namedPartition ?? (key === null ? this.keylessPartition : partitionForKey(key, this.topic.partitions.length))
-    )
+    return this.namedPartition ?? choosePartition(key, this.topic.partitions.length, this.turn)
   }
 }
 

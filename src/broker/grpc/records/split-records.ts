@@ -10,7 +10,7 @@ import { BatchRefusalError } from '#core/base/errors/batch-refusal-error.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { TopicImage } from '#core/cluster/metadata/metadata-image.js'
 import { maxMessageBytesOf } from '#core/frontend/requests/batch-size.js'
-import { murmur2 } from '#core/storage/log/murmur2.js'
+import { choosePartition } from '#core/storage/log/murmur2.js'
 import { batchHeaderBytes, SequenceMark, withSequenceMark } from '#core/storage/log/record-batch.js'
 import type { GrpcCall } from '../grpc-call.js'
 import { BatchWriter, recordGrowthBytes } from './batch-writer.js'
@@ -62,8 +62,8 @@ export class SplitRecords {
       const keyEnd = records.rows[record * Row.fields + Pair.keyEnd]!
       const keyBytes = records.rows[record * Row.fields + Pair.keyBytes]!
       const named = records.partitionOf(record)
-      const hash = keyBytes < 0 ? number : murmur2(message, keyEnd - keyBytes, keyEnd) & 0x7fff_ffff
-      const partition = named >= 0 ? named : hash % partitionCount
+      const key = keyBytes < 0 ? null : message
+      const partition = named >= 0 ? named : choosePartition(key, partitionCount, number, keyEnd - keyBytes, keyEnd)
       // This throws the usual error for a missing partition.
       if (partition >= topic.partitions.length) call.services.partitionNamed(call, topic.name, partition)
       const index = partition | 0
