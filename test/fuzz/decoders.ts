@@ -48,14 +48,7 @@ const readers = new Map(
 )
 /** A turn that never ends: decoders run to their end at once. */
 const turns = { turn: () => undefined, next: () => Promise.resolve() }
-const readOptions = {
-  offset: 0,
-  encoding: 'auto',
-  maxBytes: 1 << 20,
-  maxUnpackedBytes: 1 << 20,
-  turns,
-  sender: '',
-} as const
+const readOptions = { offset: 0, encoding: 'auto', maxBytes: 1 << 20, unpacking: { codecs: { prepare() {} } }, turns }
 const scanner = new JsonScanner(1000)
 const world = { partitionIds: [0, 1, 2], topics: ['fuzz.a', 'fuzz.b'] }
 const metaText = 'streambus data folder\nformat 1\ncluster c98c20212f5943e0aa93846993dbf616\nbroker 0\nwriter 0.2.0\n'

@@ -54,7 +54,7 @@ export class Deadlines<Subject extends Timed> {
   /** Cancelled entries would keep members in memory for a whole session, however fast they come and go. */
   private tidy(): void {
     const current = this.heap.data.filter(isCurrent)
-    this.heap = new TinyQueue([], byTime)
+    this.heap = new TinyQueue<Entry<Subject>>([], byTime)
     for (const entry of current) this.heap.push(entry)
     this.tidyAt = 1.25 * current.length + 16
   }

@@ -13,11 +13,9 @@ import {
   batchPrefixBytes,
   batchSizeBytes,
   codecNames,
+  RecordBatchView,
 } from '#core/storage/log/record-batch.js'
-import { maxUnpackedBytes } from '#core/storage/log/unpacked-size.js'
-import type { Codecs } from './packed-batches.js'
-import type { UnpackingBudget } from './unpacking-budget.js'
-import type { Account } from '../fair/account.js'
+import { openStoredBatch, type Unpacking } from './stored-batch.js'
 
 /** A mask with one bit per codec id. */
 export const everyCodec = 0xff
@@ -41,13 +39,8 @@ export function hasUnreadable(view: DataView, from: number, to: number, readable
   return false
 }
 
-export interface PlainOptions {
+export interface PlainOptions extends Unpacking {
   readonly readable: number
-  readonly codecs: Codecs
-  readonly unpackingBudget: UnpackingBudget
-  readonly account: Account
-  /** The largest batch. */
-  readonly maxBytes: number
 }
 
 /** Some whole batches, one after another. */
@@ -104,35 +97,16 @@ export class PlainBatches {
 
   /** Returns the header and the records, or undefined if the batch must stay compressed. */
   private async unpack(batch: Uint8Array): Promise<[Uint8Array, Uint8Array] | undefined> {
-    const { codecs, unpackingBudget, account, maxBytes } = this.options
+    const stored = new RecordBatchView(batch)
+    const records = await openStoredBatch(stored, this.options)?.catch(() => undefined)
+    if (records === undefined) return undefined
     // This copies even a Buffer, whose `slice` would return a view.
     const head = Uint8Array.from(batch.subarray(0, batchHeaderBytes))
     const view = new DataView(head.buffer)
-    const attributes = view.getUint16(BatchLayout.attributesAt)
-    const codec = attributes & BatchAttribute.codecMask
-    const packed = batch.subarray(batchHeaderBytes)
-    const unpacker = codecs.unpackerOf(codec)
-    const unpackedBytes = unpackedBytesOf(codec, packed, maxBytes)
-    if (unpacker === undefined || unpackedBytes < 0 || unpackedBytes > maxBytes) return undefined
-    codecs.prepare()
-    try {
-      const records = await unpackingBudget.run(account, unpackedBytes, () => unpacker(packed, unpackedBytes))
-      view.setUint16(BatchLayout.attributesAt, attributes & ~BatchAttribute.codecMask)
-      view.setInt32(BatchLayout.lengthAt, batchHeaderBytes + records.length - batchPrefixBytes)
-      const crc = crc32cOf(head, BatchLayout.attributesAt, batchHeaderBytes)
-      view.setUint32(BatchLayout.crcAt, crc32cOf(records, 0, records.length, crc))
-      return [head, records]
-    } catch {
-      return undefined
-    }
-  }
-}
-
-/** Returns an upper bound on the unpacked size, or -1 if the codec's header is invalid. */
-function unpackedBytesOf(codec: number, packed: Uint8Array, maxBytes: number): number {
-  try {
-    return maxUnpackedBytes(codec, packed, maxBytes + 1)
-  } catch {
-    return -1
+    view.setUint16(BatchLayout.attributesAt, stored.attributes & ~BatchAttribute.codecMask)
+    view.setInt32(BatchLayout.lengthAt, batchHeaderBytes + records.length - batchPrefixBytes)
+    const crc = crc32cOf(head, BatchLayout.attributesAt, batchHeaderBytes)
+    view.setUint32(BatchLayout.crcAt, crc32cOf(records, 0, records.length, crc))
+    return [head, records]
   }
 }

@@ -2,7 +2,6 @@
  * A stored batch with its records unpacked and located, so that single records can be read or cut out of it.
  * Runs on: front-end threads; codecs on threads of their own. Touches: the budget for unpacking.
  */
-import { defaultMaxDecompressedBytes } from '#core/base/config/buffer-sizes.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { crc32cOf } from '#core/storage/log/crc32c.js'
 import {
@@ -14,7 +13,8 @@ import {
   RecordReader,
 } from '#core/storage/log/record-batch.js'
 import { VarintCursor } from '#core/storage/log/varint.js'
-import { codecBits, PlainBatches } from '../compression/plain-batches.js'
+import { openStoredBatch, unpackingFor } from '../compression/stored-batch.js'
+import { withRecords } from '../compression/topic-codec.js'
 import type { Account } from '../fair/account.js'
 import type { BaseServices } from '../front-end-services.js'
 
@@ -122,26 +122,13 @@ export function openBatch(
   account: Account,
   batch: RecordBatchView,
 ): OpenBatch | Promise<OpenBatch> {
-  const { codecs } = services.context
-  codecs.prepare()
-  // A cut batch gets a new checksum, which must not vouch for damaged records.
-  if (!batch.crcMatches()) {
-    throw new StreamBusError('SEGMENT_DAMAGED', `the batch at offset ${batch.baseOffset} fails its CRC-32C`)
-  }
-  if (batch.codec === 0) return new OpenBatch(batch)
-  const { unpackingBudget } = services.packed
-  const options = { readable: codecBits([]), codecs, unpackingBudget, account, maxBytes: defaultMaxDecompressedBytes }
-  return new PlainBatches(bytesOf(batch), options).next().then((plain) => {
-    const [head, records] = plain!.chunks
-    if (records === undefined) {
-      throw new StreamBusError(
-        'UNSUPPORTED_COMPRESSION_TYPE',
-        `the batch at offset ${batch.baseOffset} can't be unpacked`,
-      )
-    }
-    const bytes = new Uint8Array(plain!.sizeBytes)
-    bytes.set(head!)
-    bytes.set(records, head!.length)
-    return new OpenBatch(new RecordBatchView(bytes))
-  })
+  const unpacked = openStoredBatch(batch, unpackingFor(services, account))
+  if (unpacked === undefined) return new OpenBatch(batch)
+  return unpacked.then(
+    (records) => new OpenBatch(new RecordBatchView(withRecords(batch, 0, records))),
+    (cause: StreamBusError) => {
+      if (cause.name === 'UNSUPPORTED_COMPRESSION_TYPE') throw cause
+      throw new StreamBusError('SEGMENT_DAMAGED', cause.message, { cause })
+    },
+  )
 }

@@ -3,15 +3,14 @@
  * start of a compressed one, so the front end searches inside it.
  * Runs on: front-end threads. Touches: the shards' rings, the codecs.
  */
-import { defaultMaxDecompressedBytes } from '#core/base/config/buffer-sizes.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
-import { batchHeaderBytes, RecordBatchView } from '#core/storage/log/record-batch.js'
+import { RecordBatchView } from '#core/storage/log/record-batch.js'
 import { findInBatch, largestTime, type TimestampOffset } from '#core/storage/log/time-in-batch.js'
-import { maxUnpackedBytes } from '#core/storage/log/unpacked-size.js'
 import type { ListOffsetsResponse } from '#core/wire/protocol/codecs.generated.js'
 import { errorTable } from '#core/base/errors/error-table.js'
 import { archivePatienceMs, archivePauseMs } from './archive-wait.js'
 import { fetchOnce } from './fetch-once.js'
+import { openStoredBatch, unpackingFor } from '../compression/stored-batch.js'
 import type { BaseServices } from '../front-end-services.js'
 import type { Account } from '../fair/account.js'
 import { AsyncGate } from '../shards/async-gate.js'
@@ -98,25 +97,13 @@ export async function searchBatch(
       found: findInBatch(batch, timestampMs, offset, () => records),
       endOffset: batch.lastOffset + 1,
     })
-    // If the batch can't be unpacked, the answer is its start: a reader then gets older records, but misses none.
-    return batch.codec === 0 ? find(bytes) : await withUnpacked(services, caller, batch, find).catch(() => undefined)
+    const unpacked = openStoredBatch(batch, unpackingFor(services, caller.account))
+    // If the batch can't be opened, the answer is its start: a reader then gets older records, but misses none.
+    return unpacked === undefined ? find(bytes) : await unpacked.then(find).catch(() => undefined)
   } catch (error) {
     const { code, name } = StreamBusError.from(error)
     // The record was deleted meanwhile.
     if (name === 'OFFSET_OUT_OF_RANGE') return { found: undefined, endOffset: offset + 1 }
     throw services.errorOf(code, partitionId)
   }
-}
-
-async function withUnpacked(
-  { context, packed }: BaseServices,
-  caller: SearchCaller,
-  batch: RecordBatchView,
-  find: (records: Uint8Array) => Searched,
-): Promise<Searched | undefined> {
-  const unpack = context.codecs.unpackerOf(batch.codec)
-  const bytes = batch.bytes.subarray(batchHeaderBytes, batch.sizeBytes)
-  const sizeBytes = maxUnpackedBytes(batch.codec, bytes, defaultMaxDecompressedBytes)
-  if (unpack === undefined || sizeBytes > defaultMaxDecompressedBytes) return undefined
-  return packed.unpackingBudget.run(caller.account, sizeBytes, async () => find(await unpack(bytes, sizeBytes)))
 }

@@ -18,6 +18,7 @@ import { fetch } from '#core/frontend/operations/fetch.js'
 import type { Operation } from '#core/frontend/operations/operation.js'
 import { produce } from '#core/frontend/operations/produce.js'
 import { hasUnreadable, PlainBatches } from '#core/frontend/compression/plain-batches.js'
+import { unpackingFor } from '#core/frontend/compression/stored-batch.js'
 import type { ProduceOutcome } from '#core/frontend/shards/produce-target.js'
 import type { Subscription } from '#core/frontend/reads/subscriptions.js'
 import * as codecs from '#core/wire/protocol/codecs.generated.js'
@@ -366,13 +367,8 @@ export class BinarySession extends Session {
   // ---- batches for a client that lacks their codec. `unwrittenCount` holds back later ones, to keep the order.
 
   private plainOf(batches: Uint8Array): PlainBatches {
-    return new PlainBatches(batches, {
-      readable: this.readableCodecs,
-      codecs: this.context.codecs,
-      unpackingBudget: this.services.packed.unpackingBudget,
-      account: this.account,
-      maxBytes: this.maxFrameBytes - frameHeadBytes,
-    })
+    const unpacking = unpackingFor(this.services, this.account, this.maxFrameBytes - frameHeadBytes)
+    return new PlainBatches(batches, { ...unpacking, readable: this.readableCodecs })
   }
 
   private async inOrder(write: () => Promise<void>): Promise<void> {

@@ -3,6 +3,7 @@
  * Runs on: main. Touches: nothing.
  */
 import type { BrokerConfig } from '#core/base/config/broker-config.js'
+import { unpackingFor } from '#core/frontend/compression/stored-batch.js'
 import { jsonBytesOf } from '#core/frontend/requests/batch-size.js'
 import type { ThreadGate } from '#core/frontend/fair/thread-gate.js'
 import type { RecordFormats, RecordTexts } from '#core/frontend/http/record-formats.js'
@@ -14,8 +15,8 @@ export function httpFormats(turns: ThreadGate, config: BrokerConfig): RecordForm
   return {
     read(call, batches, { topic: name = call.params['topic']!, partition, offset, encoding }) {
       const topic = call.services.context.cluster.image().topicByName(name)
-      const limits = { maxBytes: jsonBytesOf(topic), maxUnpackedBytes: config.maxFrameBytes }
-      const options = { offset, encoding, ...limits, turns, account: call.account }
+      const unpacking = unpackingFor(call.services, call.account, config.maxFrameBytes)
+      const options = { offset, encoding, maxBytes: jsonBytesOf(topic), unpacking, turns }
       return textsOf(new JsonRecords(batches, 0, batches.length, options), partition)
     },
     parse: parseRecords,

@@ -5,21 +5,12 @@
 import { isUtf8 } from 'node:buffer'
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
-import {
-  batchError,
-  batchHeaderBytes,
-  codecNames,
-  maxRecordHeaders,
-  RecordBatchView,
-  RecordReader,
-} from '#core/storage/log/record-batch.js'
-import { maxUnpackedBytes } from '#core/storage/log/unpacked-size.js'
+import { maxRecordHeaders, RecordBatchView, RecordReader } from '#core/storage/log/record-batch.js'
 import { JsonScanner } from '#core/base/text/json-scanner.js'
-import type { Account } from '#core/frontend/fair/account.js'
+import { openStoredBatch, type Unpacking } from '#core/frontend/compression/stored-batch.js'
 import type { ReadEncoding } from '#core/frontend/requests/json-rules.js'
 import type { ThreadGate } from '#core/frontend/fair/thread-gate.js'
 import type { RecordText } from '#core/frontend/http/record-formats.js'
-import { unpackerOf } from './unpackers.js'
 
 /** A part is returned once it reaches this size. */
 const partBytes = 256 * 1024
@@ -35,7 +26,7 @@ const scanner = new JsonScanner(fixedLimits.jsonValueLevels)
 
 /** The expansion assumed until a batch's unpacked size is known. It is the highest ratio that gzip can reach. */
 const usualRatio = 1032
-/** The total for all readers. */
+/** The total that all readers hold. It outlasts the unpacking, because a reader waits for its client. */
 let unpackedBytes = 0
 
 export interface ReadOptions {
@@ -44,9 +35,8 @@ export interface ReadOptions {
   readonly encoding: ReadEncoding
   /** The maximum size of a record's text. */
   readonly maxBytes: number
-  readonly maxUnpackedBytes: number
+  readonly unpacking: Unpacking
   readonly turns: Pick<ThreadGate, 'turn' | 'next'>
-  readonly account: Account
 }
 
 export type JsonRecord = Omit<RecordText, 'partition'>
@@ -82,10 +72,10 @@ export class JsonRecords {
 
   /** Like `next`, but returns an array of at most `limit` records. */
   nextRecords(limit: number): JsonRecord[] | Promise<JsonRecord[]> {
-    const { turns, account } = this.options
+    const { turns, unpacking } = this.options
     while (this.hasSpace(limit) && this.position < this.bytes.length) {
       const isSmall = this.bytes.length + this.unpackedBytes <= smallBytes
-      const turn = isSmall ? undefined : turns.turn(account, 'records')
+      const turn = isSmall ? undefined : turns.turn(unpacking.account, 'records')
       if (turn !== undefined) return turn.then(() => this.nextRecords(limit))
       if (this.isOpen) this.readSome(limit)
       else {
@@ -111,20 +101,20 @@ export class JsonRecords {
     const { batch, bytes, reader } = this
     batch.over(bytes, this.position)
     if (batch.isControl) return this.close()
-    // Other clients check the CRC themselves. A JSON reader never sees the batch, and would accept a damaged value.
-    if (!batch.crcMatches()) return this.giveUp(batchError('crc', `the batch at offset ${batch.baseOffset}`))
-    if (batch.codec === 0) {
+    const { unpacking, turns } = this.options
+    if (batch.codec !== 0) {
+      if (unpackedBytes >= fixedLimits.jsonUnpackedBytes) return turns.next(unpacking.account, 'records')
+      this.hold(Math.min(unpacking.maxBytes, batch.sizeBytes * usualRatio))
+    }
+    const unpacked = openStoredBatch(batch, unpacking)
+    if (unpacked === undefined) {
       reader.over(batch)
       this.isOpen = true
-      return undefined
     }
-    const { maxUnpackedBytes, turns, account } = this.options
-    if (unpackedBytes >= fixedLimits.jsonUnpackedBytes) return turns.next(account, 'records')
-    this.hold(Math.min(maxUnpackedBytes, batch.sizeBytes * usualRatio))
-    return unpack(batch, maxUnpackedBytes).then(
-      (unpacked) => {
-        this.hold(unpacked.length)
-        reader.over(batch, () => unpacked, maxUnpackedBytes)
+    return unpacked?.then(
+      (records) => {
+        this.hold(records.length)
+        reader.over(batch, () => records, unpacking.maxBytes)
         this.isOpen = true
       },
       (error: unknown) => this.giveUp(error),
@@ -187,14 +177,14 @@ export class JsonRecords {
     const { encoding, maxBytes } = this.options
     const { offset, timestamp, key, value } = reader
     try {
-      if (recordBytes > maxBytes) throw tooLarge('the record takes', maxBytes)
+      if (recordBytes > maxBytes) throw tooLarge(maxBytes)
       const isText = key === null || isUtf8(key)
       const keyText = key === null ? 'null' : isText ? quoted(key, maxBytes) : base64(key, maxBytes)
       const text =
         `{"offset":${offset},"timestamp":${timestamp},"key":${keyText},${isText ? '' : '"keyEncoding":"base64",'}` +
         `"headers":${headersText(reader, maxBytes)},${valueText(value, encoding, maxBytes)}}`
       if (text.length <= maxBytes) return text
-      throw tooLarge('the record takes', maxBytes)
+      throw tooLarge(maxBytes)
     } catch (error) {
       return unreadable(offset, offset, error)
     }
@@ -210,26 +200,9 @@ function unreadable(offset: number, lastOffset: number, thrown: unknown): string
   return JSON.stringify({ offset, lastOffset, error: { code, name, message } })
 }
 
-function tooLarge(what: string, maxBytes: number): StreamBusError {
-  return new StreamBusError('MESSAGE_TOO_LARGE', `${what} more than ${maxBytes} bytes, the most for readers of JSON`)
-}
-
-async function unpack(batch: RecordBatchView, maxBytes: number): Promise<Uint8Array> {
-  const { codec, position } = batch
-  const where = `the batch at offset ${batch.baseOffset}`
-  const unpacker = unpackerOf(codec)
-  if (unpacker === undefined) {
-    const what = `${where} is compressed with ${codecNames[codec]}, and the broker lacks the package for it`
-    throw new StreamBusError('UNSUPPORTED_COMPRESSION_TYPE', what)
-  }
-  const packed = batch.bytes.subarray(position + batchHeaderBytes, position + batch.sizeBytes)
-  try {
-    const boundBytes = maxUnpackedBytes(codec, packed, maxBytes + 1)
-    if (boundBytes <= maxBytes) return await unpacker(packed, boundBytes)
-  } catch (cause) {
-    throw new StreamBusError('CORRUPT_MESSAGE', `${where} can't be unpacked as ${codecNames[codec]}`, { cause })
-  }
-  throw tooLarge(`${where} unpacks to`, maxBytes)
+function tooLarge(maxBytes: number): StreamBusError {
+  const what = `the record takes more than ${maxBytes} bytes, the most for readers of JSON`
+  return new StreamBusError('MESSAGE_TOO_LARGE', what)
 }
 
 /** The value of `headers`, followed by the field `headerEncodings` if any of them is in base64. */
@@ -248,7 +221,7 @@ function headersText(reader: RecordReader, maxBytes: number): string {
     else (binaryNames ??= new Set()).add(key)
     const text = value === null ? 'null' : isText ? quoted(value, maxBytes) : base64(value, maxBytes)
     sizeBytes += text.length
-    if (sizeBytes > maxBytes) throw tooLarge('the record takes', maxBytes)
+    if (sizeBytes > maxBytes) throw tooLarge(maxBytes)
     texts.set(key, text)
   }
   const headers = `{${Array.from(texts, ([name, text]) => `${JSON.stringify(name)}:${text}`).join(',')}}`
@@ -273,7 +246,7 @@ function isJson(value: Uint8Array): boolean {
 }
 
 function quoted(bytes: Uint8Array, maxBytes: number): string {
-  if (bytes.length > plainBytes && escapedBytes(bytes) > maxBytes) throw tooLarge('the record takes', maxBytes)
+  if (bytes.length > plainBytes && escapedBytes(bytes) > maxBytes) throw tooLarge(maxBytes)
   return JSON.stringify(textOf(bytes))
 }
 
@@ -293,6 +266,6 @@ function textOf(bytes: Uint8Array): string {
 }
 
 function base64(bytes: Uint8Array, maxBytes: number): string {
-  if (bytes.length > maxBytes * 0.75) throw tooLarge('the record takes', maxBytes)
+  if (bytes.length > maxBytes * 0.75) throw tooLarge(maxBytes)
   return `"${Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString('base64')}"`
 }

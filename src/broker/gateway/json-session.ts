@@ -9,7 +9,8 @@ import { recordTimeMs } from '#core/base/chaos/true-time.js'
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import { leavesDoubt, mayBeStored } from '#core/base/errors/may-be-stored.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
-import { partitionForKey } from '#core/storage/log/murmur2.js'
+import { unpackingFor } from '#core/frontend/compression/stored-batch.js'
+import { choosePartition } from '#core/storage/log/murmur2.js'
 import { messageRows } from '#core/wire/protocol/message-table.js'
 import { RequestsByNumber } from '#core/wire/protocol/requests-by-number.js'
 import type { PartitionImage, TopicImage } from '#core/cluster/metadata/metadata-image.js'
@@ -214,8 +215,7 @@ export class JsonSession extends Session {
 
   /** Chooses the partition by the first record's key, or round-robin if it has none. */
   private partitionFor({ partitions }: TopicImage, firstKey: Uint8Array | null): PartitionImage {
-    if (firstKey !== null) return partitions[partitionForKey(firstKey, partitions.length)]!
-    return partitions[this.nextPartition++ % partitions.length]!
+    return partitions[choosePartition(firstKey, partitions.length, firstKey === null ? this.nextPartition++ : 0)]!
   }
 
   protected answerProduce(outcome: ProduceOutcome): void {
@@ -257,9 +257,8 @@ export class JsonSession extends Session {
       offset,
       encoding: label.encoding ?? 'auto',
       maxBytes: jsonBytesOf(cluster.image().topicByName(label.topic), this.answerBytes),
-      maxUnpackedBytes: this.context.config.maxFrameBytes,
+      unpacking: unpackingFor(this.services, this.account, this.context.config.maxFrameBytes),
       turns,
-      account: this.account,
     })
   }
 

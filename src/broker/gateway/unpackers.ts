@@ -12,10 +12,6 @@ import { installNativeCrc32c } from '#src/client/platform/node-crc32c.js'
 
 const unpackers = unpackersWith({ loadPackage: createRequire(import.meta.url), zlib, buffers: Buffer })
 
-/** Returns undefined if the codec's package is not installed. */
-export const { unpackerOf } = unpackers
-
-/** The codecs for batches on their way to a shard. */
 export const codecs: Codecs = { prepare: installNativeCrc32c, ...unpackers }
 
 /** Returns undefined if the broker can apply every compression.type. */

@@ -54,6 +54,7 @@ export class SimFrontEnd {
       admission: { admit: nothing, requireWritable: nothing, rights: { enforce: nothing } },
       groups: { send, sendHere: send },
       transactions: {},
+      packed: {},
       questions: this.questions(),
       accounts: { named: () => brokerAccount },
       keys: { of: () => ({ due: (partitionId: number, query: DueQuery) => this.due(partitionId, query) }) },

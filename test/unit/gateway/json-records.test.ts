@@ -5,9 +5,11 @@
 import { expect } from 'chai'
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import { RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'
+import { UnpackingBudget } from '#core/frontend/compression/unpacking-budget.js'
 import { brokerAccount } from '#core/frontend/fair/account.js'
 import { nodePacker } from '#src/client/platform/node-packers.js'
 import { JsonRecords } from '#src/broker/gateway/json-records.js'
+import { codecs } from '#src/broker/gateway/unpackers.js'
 
 const MiB = 1 << 20
 const valueBytes = 64 * 1024
@@ -32,14 +34,13 @@ describe('readers of JSON', () => {
         return new Promise<void>((resolve) => setImmediate(resolve))
       },
     }
-    const options = {
-      offset: 0,
-      encoding: 'auto',
-      maxBytes: 4 * MiB,
-      maxUnpackedBytes: 16 * MiB,
-      turns,
+    const unpacking = {
+      codecs,
+      unpackingBudget: new UnpackingBudget(() => 0),
       account: brokerAccount,
-    } as const
+      maxBytes: 16 * MiB,
+    }
+    const options = { offset: 0, encoding: 'auto', maxBytes: 4 * MiB, unpacking, turns } as const
     const readers = Array.from({ length: 20 }, () => new JsonRecords(batch, 0, batch.length, options))
     const most = Math.ceil(fixedLimits.jsonUnpackedBytes / (10 * MiB))
     for (const reader of readers.slice(0, most)) await reader.next()

@@ -4,7 +4,7 @@
  */
 import { expect } from 'chai'
 import { ByteReader } from '#core/base/bytes/byte-reader.js'
-import { codecNames, RecordBatchView, RecordReader } from '#core/storage/log/record-batch.js'
+import { BatchLayout, codecNames, RecordBatchView, RecordReader } from '#core/storage/log/record-batch.js'
 import { RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'
 import { PlainBatches } from '#core/frontend/compression/plain-batches.js'
 import { UnpackingBudget } from '#core/frontend/compression/unpacking-budget.js'
@@ -120,7 +120,10 @@ describe('a batch stays packed', () => {
     const large = packed(2, 20, 1000)
     const unknown = packed(1)
     unknown[22] = 6
-    for (const batch of [damaged, large, unknown]) {
+    // This one unpacks, so only its CRC reveals the damage.
+    const misdated = packed(1)
+    misdated[BatchLayout.baseTimestampAt + 7] ^= 1
+    for (const batch of [damaged, misdated, large, unknown]) {
       const part = (await new PlainBatches(batch, options).next())!
       expect(Buffer.concat(part.chunks)).to.deep.equal(Buffer.from(batch))
     }

@@ -30,7 +30,11 @@ async function workOf(logCount: number, offsets: readonly number[]): Promise<{ b
   }
   const router = { fetches: { start }, flushShards: () => work.wakes++, blocks: { release() {} } }
   const context = { router, loop: { nowMs: () => 0, after() {} }, codecs: { prepare() {} } }
-  const options = { cache: new BatchCache({ context } as never), sender: { account: brokerAccount }, partitionId: 1 }
+  const options = {
+    cache: new BatchCache({ context, packed: {} } as never),
+    sender: { account: brokerAccount },
+    partitionId: 1,
+  }
   for (let first = 0; first < offsets.length; first += jobsPerTake) {
     const wanted = offsets.slice(first, first + jobsPerTake).sort((one, other) => one - other)
     const ranges = wanted.map((offset) => ({ offset, count: 1, attempt: 1, lock: offset }))
