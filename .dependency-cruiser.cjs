@@ -81,7 +81,7 @@ module.exports = {
       name: 'frames-at-the-ends-of-rings',
       comment: 'A shard is called; what its requests and replies look like is known where they are read and written.',
       severity: 'error',
-      from: { path: '^workers/shard/', pathNot: '/(shard-adapter|reply-port)\\.ts$' },
+      from: { path: '^workers/shard/', pathNot: '/(shard-adapter|request-decoder|reply-port)\\.ts$' },
       to: { path: '^native-free-core/threads/mailbox/shard-frames\\.ts$' },
     },
     {
