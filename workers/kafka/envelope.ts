@@ -4,7 +4,7 @@
  */
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
-import { KafkaReader } from '#core/wire/kafka/kafka-wire.js'
+import { ForeignReader } from '#core/wire/kafka/kafka-wire.js'
 import { apiVersionsMessage } from '#core/wire/kafka/messages.generated.js'
 import { PartsWriter } from '#core/wire/kafka/parts-writer.js'
 import type { ListenerApi } from './api.js'
@@ -24,22 +24,7 @@ export interface Envelope {
   readonly elementCount: number
 }
 
-class RequestReader extends KafkaReader {
-  elementCount = 0
-
-  /** Java clients send 2^63 - 1 for "no limit". No offset or time reaches 2^53. */
-  override int64(): number {
-    const value = this.int32() * 2 ** 32 + (this.int32() >>> 0)
-    return Math.max(Number.MIN_SAFE_INTEGER, Math.min(Number.MAX_SAFE_INTEGER, value))
-  }
-
-  protected override admitItems(count: number): void {
-    super.admitItems(count)
-    this.elementCount += count
-    const most = fixedLimits.kafkaRequestElements
-    if (this.elementCount > most) throw new StreamBusError('FRAME_TOO_LARGE', `a request has over ${most} elements`)
-  }
-
+class RequestReader extends ForeignReader {
   /** Limits the length as Kafka does. A longer string couldn't be returned to older clients. */
   override nullableString(flexible: boolean): string | null {
     const start = this.at
@@ -51,7 +36,7 @@ class RequestReader extends KafkaReader {
 
 /** Throws StreamBusError. Like Kafka, it ignores bytes after the request: some clients send them. */
 export function readRequest(frame: Uint8Array): Envelope {
-  const reader = new RequestReader(frame)
+  const reader = new RequestReader(frame, 0, fixedLimits.kafkaRequestElements)
   const [key, version, correlationId] = [reader.int16(), reader.int16(), reader.int32()]
   const api = apiFor(key, version)
   const clientId = reader.nullableString(false) ?? ''

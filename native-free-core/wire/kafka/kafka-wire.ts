@@ -164,6 +164,30 @@ export class KafkaReader {
   }
 }
 
+/** Reads the frames of other programs, which may be huge or use the whole range of an int64. */
+export class ForeignReader extends KafkaReader {
+  elementCount = 0
+  private readonly maxElements: number
+
+  constructor(frame: Uint8Array, start: number, maxElements: number) {
+    super(frame, start)
+    this.maxElements = maxElements
+  }
+
+  /** Java sends 2^63 - 1 for "no limit", and some file systems report it as free. No offset or time reaches 2^53. */
+  override int64(): number {
+    const value = this.int32() * 2 ** 32 + (this.int32() >>> 0)
+    return Math.max(Number.MIN_SAFE_INTEGER, Math.min(Number.MAX_SAFE_INTEGER, value))
+  }
+
+  protected override admitItems(count: number): void {
+    super.admitItems(count)
+    this.elementCount += count
+    if (this.elementCount <= this.maxElements) return
+    throw new StreamBusError('FRAME_TOO_LARGE', `the frame has over ${this.maxElements} elements`)
+  }
+}
+
 function notNull<Value>(value: Value | null): Value {
   if (value === null) throw malformed("null in a field that can't be null in this version")
   return value

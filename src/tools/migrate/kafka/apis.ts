@@ -3,8 +3,7 @@
  * Runs on: main. Touches: one writer for all requests.
  */
 import { migrationLimits } from '#core/base/config/migration-limits.js'
-import { StreamBusError } from '#core/base/errors/streambus-error.js'
-import { KafkaReader, zeroUuid } from '#core/wire/kafka/kafka-wire.js'
+import { ForeignReader, zeroUuid } from '#core/wire/kafka/kafka-wire.js'
 import { PartsWriter } from '#core/wire/kafka/parts-writer.js'
 import * as kafka from '#core/wire/kafka/messages.generated.js'
 
@@ -74,26 +73,9 @@ export function requestFrame<Name extends ApiName>(
   return writer.finish()
 }
 
-class ResponseReader extends KafkaReader {
-  private elementCount = 0
-
-  /** Some file systems report 2^63 - 1 free bytes. */
-  override int64(): number {
-    const value = this.int32() * 2 ** 32 + (this.int32() >>> 0)
-    return Math.max(Number.MIN_SAFE_INTEGER, Math.min(Number.MAX_SAFE_INTEGER, value))
-  }
-
-  protected override admitItems(count: number): void {
-    super.admitItems(count)
-    this.elementCount += count
-    const most = migrationLimits.responseElements
-    if (this.elementCount > most) throw new StreamBusError('FRAME_TOO_LARGE', `it has over ${most} elements`)
-  }
-}
-
 /** `frame` begins with the correlation id. Throws StreamBusError. */
 export function readResponse<Name extends ApiName>(name: Name, version: number, frame: Uint8Array): ResponseOf<Name> {
-  const reader = new ResponseReader(frame, 4)
+  const reader = new ForeignReader(frame, 4, migrationLimits.responseElements)
   if (version >= apis[name][0].flexibleFrom) reader.skipTags()
   return codecs[`read${name as ApiName}Response`](reader, version) as ResponseOf<Name>
 }
