@@ -5,6 +5,8 @@
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { dirname, join, posix } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
+import { renderCli } from '../build/tools/docs/cli-page.js'
+import { renderConnectorSettings, renderQueueSettings } from '../build/tools/docs/setting-pages.js'
 import { renderHttpReference } from './docs/http-page.mjs'
 import { renderKafkaApis } from './docs/kafka-apis.mjs'
 import { cells, yesNo } from './docs/markdown.mjs'
@@ -21,6 +23,12 @@ export const pages = {
     table: 'base/config/broker-config',
     also: ['base/config/topic-config', 'base/config/kafka-topic-settings', 'base/config/config-row'],
     render: renderConfiguration,
+  },
+  'docs/reference/cli.md': { table: '../src/cli/program', render: renderCli },
+  'docs/reference/queue-settings.md': { table: 'base/config/queue-config', render: () => renderQueueSettings(cells) },
+  'docs/reference/connector-settings.md': {
+    table: '../src/tools/connect/check-config',
+    render: () => renderConnectorSettings(cells),
   },
   'docs/reference/kafka-apis.md': { table: '../workers/kafka/api-table', render: renderKafkaApis },
   'docs/reference/limits.md': {

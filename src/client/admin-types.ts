@@ -22,7 +22,7 @@ export interface NewTopic {
 
 /** The options of `describeTopic` and `describeGroup`. */
 export interface DescribeOptions extends CallOptions {
-  /** Resolve even if some partitions can't be reached, and list those in `missingPartitions`. Default false. */
+  /** Resolve even if partitions can't be reached. They are in `missingPartitions`, with values of -1. Default false. */
   readonly partial?: boolean | undefined
 }
 

@@ -46,7 +46,7 @@ export interface ProducerOptions {
   readonly acks?: -1 | 0 | 1 | undefined
   /**
    * A batch is sent when it reaches this size. Default 256 KiB; unless you set it, a batch that has to wait may grow to
-   * 1 MiB.
+   * 1 MiB. Batches don't grow with keys, compression, transactions or `acks: 0`, or below 8 MiB/s for their partition.
    */
   readonly batchBytes?: number | undefined
   /** A batch is sent when it reaches this age. Default 1; 0 sends at the end of the current turn of the event loop. */

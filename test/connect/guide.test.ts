@@ -1,10 +1,9 @@
 /**
- * docs/using/connect.md runs as printed, and lists every setting.
+ * docs/using/connect.md runs as printed.
  * Runs on: the test process, a broker, PostgreSQL, shells.
  */
 import { expect } from 'chai'
 import { freePort } from '#src/tools/bench/free-port.js'
-import { connectorClasses } from '#src/tools/connect/check-config.js'
 import { Postgres } from '../../bench/support/postgres.js'
 import { blocksOf } from '../docs/page-blocks.js'
 import { PageRoom } from '../docs/page-room.js'
@@ -39,14 +38,6 @@ describe('the guide to connectors', () => {
     } finally {
       endpoint.close()
       await Promise.all([room.close(), postgres.close()])
-    }
-  })
-
-  it('lists every setting with its default', () => {
-    for (const [key, { defaultValue }] of [...connectorClasses.values()].flatMap(({ rows }) => Object.entries(rows))) {
-      expect(page.slice(page.indexOf('## Settings'))).to.contain(
-        defaultValue ? `\`${key}\` | \`${defaultValue}\`` : `\`${key}\``,
-      )
     }
   })
 })

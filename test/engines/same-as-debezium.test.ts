@@ -103,7 +103,7 @@ const changes = `${insertSamples(10)} UPDATE types SET int2 = 1 WHERE id = 0; DE
 
 const likeDebezium = { 'value.encoding': 'debezium', 'replica.identity': 'keep', 'recopy.mode': 'manual' }
 
-/** docs/using/connect.md explains each. */
+/** docs/reference/connectors.md explains each. */
 const knownDifferences = [
   'types 3 after.date: -735160, Debezium -703383',
   'types 4 after.date: 2147483647, Debezium -622191234',

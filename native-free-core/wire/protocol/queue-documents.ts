@@ -122,7 +122,22 @@ export interface QueueDescription extends QueueSummary {
   readonly warnings: readonly string[]
 }
 
-/** Why a job is where it is. */
+/**
+ * Why a job isn't finished yet, or that it is:
+ * - `delayed`: it isn't due yet
+ * - `backoff`: it has failed, and waits for its next attempt
+ * - `behindKey`: it waits for an earlier job with its key
+ * - `running`: a worker has it
+ * - `queued`: other jobs are ahead of it; add workers or raise `concurrency`
+ * - `suspect`: it may have crashed a worker, and waits to run on its own
+ * - `noWorker`: the queue has no worker
+ * - `locksTaken`: its partition is running `share.partition.max.record.locks` jobs already
+ * - `windowFull`: its partition has too many jobs in memory, so the queue hasn't read it yet
+ * - `openTransaction`: it is in or behind an open transaction
+ * - `deadLetter`: it waits for dead letters to be stored; `describe` names the problem
+ * - `finished`: it has succeeded or become a dead letter; the broker doesn't remember which
+ * - `deleted`: it is no longer in the topic
+ */
 export type WaitReason =
   | 'delayed'
   | 'backoff'

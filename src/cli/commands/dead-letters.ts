@@ -149,7 +149,7 @@ export async function showDeadLetters(
   })
 }
 
-/** docs/using/cli.md describes the fields. */
+/** docs/reference/cli-formats.md describes the fields. */
 function documentOf(letter: DeadLetter) {
   const { topic, partition, offset, group, attempts, reason, record } = letter
   const [key, keyEncoding] = exactly(record.key)

@@ -112,7 +112,7 @@ async function printSamples(
   }
 }
 
-/** docs/using/cli.md describes the fields. */
+/** docs/reference/cli-formats.md describes the fields. */
 function documentOf({ group, track }: GroupView) {
   const isWhole = group.missingPartitions.length === 0
   const { direction, caughtUpInMs } = (isWhole ? track.trend : undefined) ?? {}

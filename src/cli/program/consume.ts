@@ -86,7 +86,7 @@ export function addConsume(program: Command, environment: CliEnvironment): void 
       'the last five minutes, with time, partition and offset',
     ],
     ['consume orders -o 42 -p 3 -n 1', 'one record'],
-    ['consume orders --until-end --json | jq -r \'select(.key == "a").value\'', 'docs/using/cli.md describes the JSON'],
+    ['consume orders --until-end --json | jq -r \'select(.key == "a").value\'', 'see docs/reference/cli-formats.md'],
     ['consume orders --until-end --filter \'value.country == "DE"\'', 'search the topic; the broker looks through it'],
     ["consume orders --grep 'error|failed' -i", 'wait for records that match'],
     ['consume orders refunds --group shop', 'run it twice, and each gets a part'],

@@ -206,6 +206,6 @@ function integer(fields: Fields, name: string, min: number, max: number): number
   throw invalid(`${name} is ${part.shown}; expected an integer from ${min} to ${max}`)
 }
 
-function invalid(message: string, remedy = 'docs/using/cli.md has the schema of a record.'): StreamBusError {
+function invalid(message: string, remedy = 'See docs/reference/cli-formats.md.'): StreamBusError {
   return new StreamBusError('INVALID_RECORD', message, { remedy })
 }

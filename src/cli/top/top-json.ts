@@ -1,5 +1,5 @@
 /**
- * The output of `top --json`: a line for each poll of the broker. docs/using/cli.md describes the fields.
+ * The output of `top --json`: a line for each poll of the broker.
  * Runs on: main. Touches: nothing.
  */
 import type { Flow, Latency } from './broker-model.js'

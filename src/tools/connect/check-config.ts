@@ -25,7 +25,7 @@ export interface Allowed {
 /** Connect's tools send these with every connector. */
 const commonKeys = ['name', 'connector.class', 'tasks.max']
 const usualPorts: Config = { 'http:': '80', 'https:': '443', 'postgres:': '5432', 'postgresql:': '5432' }
-const seeGuide = 'docs/using/connect.md lists the settings.'
+const seeGuide = 'docs/reference/connector-settings.md lists the settings.'
 
 /** Turns parsed JSON or YAML into strings, which is how Connect keeps a configuration. */
 export function configOf(name: unknown, given: unknown): Config {

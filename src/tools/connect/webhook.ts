@@ -11,7 +11,7 @@ const headerValue = matching(/^[ -~]+$/, 'one line of ASCII')
 
 const rows: SettingRows = {
   topics: {
-    description: 'The topics to send.',
+    description: 'The topics to send, as a list.',
     check: (value) =>
       value
         .split(',')
@@ -20,7 +20,7 @@ const rows: SettingRows = {
   },
   url: { description: 'Where to POST each record.', kind: 'url', check: checkUrl },
   secret: {
-    description: 'The key for signatures. Several, divided by spaces, each sign.',
+    description: 'The key for signatures. While you replace it, give both keys, separated by a space.',
     kind: 'secret',
     check: matching(/^(whsec_[A-Za-z\d+/]{32,}={0,2}( (?=w)|$))+$/, 'whsec_ and at least 24 bytes in base64'),
   },
@@ -29,7 +29,7 @@ const rows: SettingRows = {
   from: { description: 'Where a new connector begins.', defaultValue: 'earliest', check: oneOf('earliest', 'latest') },
   concurrency: { description: 'How many requests run at once.', defaultValue: '8', check: countUpTo(256) },
   timeout: { description: 'How long a request may take.', defaultValue: '15s', check: durationUpTo('60s') },
-  attempts: { description: 'How often a refused record is sent.', defaultValue: '3', check: countUpTo(100) },
+  attempts: { description: 'How many times a refused record is sent.', defaultValue: '3', check: countUpTo(100) },
   'dead.letters': {
     description: 'The topic for refused records. Default: NAME.dead.',
     defaultValue: '',

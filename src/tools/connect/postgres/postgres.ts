@@ -16,14 +16,22 @@ import { dropSlot, findSlot, primaryOf, slotNameOf } from './slot.js'
 const plainName = matching(/^[a-z\d_]{1,63}$/, 'up to 63 small letters, digits and "_"')
 
 const rows: SettingRows = {
-  'database.url': { description: 'postgres://USER:PASSWORD@HOST:PORT/DATABASE', kind: 'url', check: checkDatabaseUrl },
+  'database.url': {
+    description: 'The database. For TLS, add ?sslmode=verify-full.',
+    kind: 'url',
+    check: checkDatabaseUrl,
+  },
   'database.ca': {
-    description: 'The certificates to trust.',
+    description: 'The certificates to trust. Default: those of Node.js.',
     defaultValue: '',
     check: matching(/-----BEGIN CERT/, 'the text of a PEM file'),
   },
-  tables: { description: 'The tables to follow, named as in SQL.', defaultValue: '' },
-  'topic.prefix': { description: "Begins the tables' topics. Default: NAME.", defaultValue: '', check: checkTopic },
+  tables: { description: 'The tables to follow, named as in SQL and without patterns.', defaultValue: '' },
+  'topic.prefix': {
+    description: "The prefix of the tables' topics. Default: NAME.",
+    defaultValue: '',
+    check: checkTopic,
+  },
   'topic.partitions': { description: 'The partitions of a new topic.', defaultValue: '1', check: countUpTo(1000) },
   'outbox.table': { description: 'The table whose inserts are events.', defaultValue: '' },
   'outbox.messages': {
@@ -32,7 +40,7 @@ const rows: SettingRows = {
     check: plainName,
   },
   'outbox.topic.prefix': {
-    description: 'Begins the topics of events.',
+    description: "The prefix of the events' topics.",
     defaultValue: 'outbox.event',
     check: checkTopic,
   },
@@ -47,13 +55,12 @@ const rows: SettingRows = {
     check: durationUpTo('7d'),
   },
   'snapshot.part.rows': {
-    description: 'The most rows that a snapshot commits at once.',
+    description: 'How many rows a snapshot commits at a time.',
     defaultValue: '100000',
     check: countUpTo(10_000_000),
   },
   'value.encoding': {
-    description:
-      "With debezium, values have Debezium's default forms. Default: as before, or exact for a new connector.",
+    description: "With debezium, values have Debezium's default forms. Default: the last one used, or else exact.",
     defaultValue: '',
     check: oneOf('exact', 'debezium'),
   },
@@ -73,12 +80,12 @@ const rows: SettingRows = {
     check: oneOf('auto', 'manual'),
   },
   'skipped.operations': {
-    description: 'With none, TRUNCATE gives a record.',
+    description: 'With none, TRUNCATE sends one record with op "t". In a compacted topic, it is a gap instead.',
     defaultValue: 't',
     check: oneOf('t', 'none'),
   },
   'removed.rows': {
-    description: 'With keep, rows that TRUNCATE or a dropped partition removes are no gap.',
+    description: 'With keep, rows that TRUNCATE or a dropped partition removes stay in the topic.',
     defaultValue: 'gap',
     check: oneOf('gap', 'keep'),
   },
@@ -87,8 +94,17 @@ const rows: SettingRows = {
     defaultValue: 'none',
     check: oneOf('none', 'all'),
   },
-  'slot.name': { description: 'The replication slot. Default: streambus_NAME.', defaultValue: '', check: plainName },
-  'publication.name': { description: "The publication. Default: the slot's name.", defaultValue: '', check: plainName },
+  'slot.name': {
+    description: 'The replication slot, unique on the server. Default: streambus_NAME.',
+    defaultValue: '',
+    check: plainName,
+  },
+  'publication.name': {
+    description:
+      "Default: the slot's name. If you create it and set REPLICA IDENTITY FULL, the user needn't own the tables.",
+    defaultValue: '',
+    check: plainName,
+  },
 }
 
 export const postgres: ConnectorClass = {
