@@ -15,7 +15,6 @@ export const pagePaths = [
   'docs/performance.md',
   'docs/internals/archive.md',
   ...['bench', 'quotas', 'tracing'].map((page) => `docs/operating/${page}.md`),
-  ...['compaction', 'filters', 'grpc', 'keys', 'schemas', 'streams'].map((page) => `docs/using/${page}.md`),
 ]
 
 const markedPart = /(<!-- measured: (\w+) -->\n)[^]*?(<!-- end of measured -->)/g

@@ -6,10 +6,9 @@ import { expect } from 'chai'
 import { differencesAsMarkdown } from '../kafka/comparison/differences.js'
 import { readText } from './source-tree.js'
 
-describe('docs/kafka/compatibility.md', () => {
+describe('docs/reference/kafka-differences.md', () => {
   it('prints the differences from Kafka as test/kafka/comparison/differences.ts has them', () => {
-    const [, table] =
-      /^## Differences from Kafka\n.*?^(\|.*?\n)\n/ms.exec(readText('docs/kafka/compatibility.md')) ?? []
+    const [, table] = /^(\|.*?\n)\n/ms.exec(readText('docs/reference/kafka-differences.md')) ?? []
     expect(table, `its table must be:\n${differencesAsMarkdown()}`).to.equal(differencesAsMarkdown())
   })
 })

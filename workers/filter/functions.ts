@@ -1,5 +1,5 @@
 /**
- * The functions and methods that expressions may call. docs/using/filters.md lists them.
+ * The functions and methods that expressions may call. docs/reference/filter-language.md lists them.
  * Runs on: filter worker. Touches: nothing.
  */
 import type { Candidate } from './candidate.js'

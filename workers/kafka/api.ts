@@ -25,7 +25,7 @@ export interface KafkaMessage<Request, Response> {
 
 export interface KafkaApi<Request = unknown, Response = unknown> {
   readonly message: KafkaMessage<Request, Response>
-  /** For the table in docs/kafka/compatibility.md: what differs from Kafka. */
+  /** For the table in docs/reference/kafka-apis.md: what differs from Kafka. */
   readonly note?: string
   /**
    * Errors belong in the response: see kafka-errors.ts. If this throws or rejects, the connection is closed. Shards are

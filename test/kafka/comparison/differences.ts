@@ -1,6 +1,6 @@
 /**
- * Where StreamBus differs from Kafka on purpose. docs/kafka/compatibility.md prints this table, and a test keeps the
- * two equal.
+ * Where StreamBus differs from Kafka on purpose. docs/reference/kafka-differences.md prints this table, and a test
+ * keeps the two equal.
  * Runs on: the test process. Touches: nothing.
  */
 export interface Difference {
@@ -19,7 +19,7 @@ export const differences: readonly Difference[] = [
     behaviour:
       'Delegation tokens, Kerberos, the `streams` group protocol, two-phase ' +
       'commit, client telemetry, and records from before Kafka 0.11.',
-    reason: '[Kafka APIs](../reference/kafka-apis.md) lists what is served.',
+    reason: '[Kafka APIs](kafka-apis.md) lists what is served.',
     lines: [
       /ApiVersions .* apiKeys\[(3[89]|4[01]|57|64|8[013-9])\]: Kafka present, StreamBus none/,
       /ApiVersions .* (supportedFeatures\[|finalizedFeatures(\[(?!transaction|share)|Epoch))/,
@@ -100,10 +100,10 @@ export const differences: readonly Difference[] = [
     subject: 'Topics',
     behaviour:
       'A topic that Metadata creates is in that same answer. [Some settings have no ' +
-      'effect](../reference/configuration.md), and ' +
+      'effect](configuration.md), and ' +
       "`flush.ms` is 1000 by default. `cleanup.policy` can't be empty: set `retention.ms=-1` instead. Topics of " +
       '`kind: streams` are read-only.',
-    reason: 'StreamBus has its own [storage](../internals/storage.md) and [compaction](../using/compaction.md).',
+    reason: 'StreamBus has its own [storage](../internals/storage.md) and [compaction](../using/keys.md#compaction).',
     lines: [
       /Metadata \(first use\) .*errorCode: Kafka UNKNOWN_TOPIC_OR_PARTITION, StreamBus NONE/,
       /configs\[flush\.ms\]\.value: Kafka 9223372036854775807, StreamBus 1000/,
@@ -114,7 +114,7 @@ export const differences: readonly Difference[] = [
     behaviour:
       'Retention counts from the write, and waits for open transactions and share groups. ' +
       'Tombstones wait for groups. Offsets stay, so `offsets.retention.minutes` reads as 100 years.',
-    reason: 'The [defaults](#safer-than-kafka) delete only what you meant to expire.',
+    reason: 'The [defaults](../kafka/compatibility.md#safer-than-kafka) delete only what you meant to expire.',
     lines: [/configs\[offsets\.retention\.minutes\]\.value: Kafka 10080, StreamBus 52560000$/],
   },
   {
@@ -137,7 +137,7 @@ export const differences: readonly Difference[] = [
     behaviour:
       "Kafka's tools read the common ones, and change only three of them, for the whole cluster. " +
       'There are no throttles, synonyms or loggers.',
-    reason: "The broker's [configuration](../reference/configuration.md) has its own settings.",
+    reason: "The broker's [configuration](configuration.md) has its own settings.",
     lines: [
       /DescribeConfigs \(broker\) .*\.(configSource: Kafka 5, StreamBus 4|readOnly: Kafka false)/,
       /configs\[(min\.insync\.replicas|segment\.index\.bytes)\]\.configSource: Kafka [34], StreamBus 5/,
@@ -161,7 +161,7 @@ export const differences: readonly Difference[] = [
       'A new member gets its id without a second request, and a new group starts without waiting 3 s for more: ' +
       "`group.initial.rebalance.delay.ms` is the broker's `kafkaInitialRebalanceDelayMs`, and 0 by default. " +
       'KIP-848 members send a heartbeat every 2 s, and every 250 ms in a handover.',
-    reason: 'Rebalances end sooner. kafka-python needs [one more call](clients.md#kafka-python) for that.',
+    reason: 'Rebalances end sooner. kafka-python needs [one more call](../kafka/clients.md#kafka-python) for that.',
     lines: [
       /JoinGroup \(without an id\) .* errorCode: Kafka 79, StreamBus NONE/,
       /heartbeatIntervalMs: Kafka 5000, StreamBus (2000|250)$/,
@@ -273,8 +273,7 @@ export const differences: readonly Difference[] = [
   {
     subject: 'Limits',
     behaviour:
-      'Groups, transactional ids and some answers have [limits](../reference/limits.md), such as 2,000 members ' +
-      'in a group.',
+      'Groups, transactional ids and some answers have [limits](limits.md), such as 2,000 members ' + 'in a group.',
     reason: 'No client can use up the memory.',
   },
 ]

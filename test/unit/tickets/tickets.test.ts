@@ -27,7 +27,7 @@ const tableWith = (changes: Partial<TokenEntry> = {}) => new TokenTable([{ ...ap
 const ticketFor = (options: Partial<TicketOptions> = {}) => signTicket({ token, prefix: 'users/1/', ...options })
 const encoded = (part: unknown) => Buffer.from(JSON.stringify(part)).toString('base64url')
 
-/** As docs/using/tickets.md describes it for other languages. */
+/** As docs/reference/protocol-streams.md describes it for other languages. */
 function signByHand(changes: object, head: object = {}, secret = `streambus ticket key ${token}`): string {
   const seed = createHash('sha256').update(secret).digest('hex')
   const pkcs8 = Buffer.from(`302e020100300506032b657004220420${seed}`, 'hex')
