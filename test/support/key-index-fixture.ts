@@ -71,7 +71,7 @@ export class KeyIndexFixture implements Logs, KeyTarget {
   private readonly answers = new Map<number, OnKeyAnswer>()
   private conditions = new WriteConditions()
   private tasks: (() => void)[] = []
-  private timers: (() => void)[] = []
+  private timers = new Map<() => void, number>()
   private parked: (() => void)[] = []
   private tick = (): void => undefined
   private nowMs = 0
@@ -102,14 +102,17 @@ export class KeyIndexFixture implements Logs, KeyTarget {
   restart(): void {
     this.disk.restartProcess()
     this.tasks = []
-    this.timers = []
+    this.timers = new Map()
     this.parked = []
     this.conditions = new WriteConditions()
     const loop = {
       nowMs: () => this.nowMs++,
       timeMs: () => this.nowMs,
       nextTurn: (task: () => void) => void this.tasks.push(task),
-      after: (_: number, task: () => void) => void this.timers.push(task),
+      after: (delayMs: number, task: () => void) => {
+        this.timers.set(task, this.nowMs + delayMs)
+        return () => this.timers.delete(task)
+      },
       every: (_: number, task: () => void) => (this.tick = task),
     }
     this.turns = new ThreadGate(loop)
@@ -144,14 +147,15 @@ export class KeyIndexFixture implements Logs, KeyTarget {
     if (this.tasks.length > 0) this.tasks.splice(this.random.below(this.tasks.length), 1)[0]!()
     else {
       this.nowMs += 100
-      this.tasks = this.timers.splice(0)
+      for (const [task, atMs] of this.timers) if (atMs <= this.nowMs && this.timers.delete(task)) this.tasks.push(task)
       this.tick()
     }
     await new Promise(setImmediate)
   }
 
+  /** Steps until only queries with a distant deadline are left. */
   async settle(): Promise<void> {
-    while (this.tasks.length + this.timers.length > 0) await this.step()
+    while (this.tasks.length > 0 || Math.min(...this.timers.values()) <= this.nowMs + 1000) await this.step()
     await this.step()
   }
 

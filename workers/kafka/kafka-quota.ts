@@ -3,6 +3,7 @@
  * says in `throttleTimeMs` how long the client should pause.
  * Runs on: Kafka worker. Touches: the connection's buckets.
  */
+import type { Waiter } from '#core/base/clock/waiter.js'
 import { ClientQuota, type QuotaClient } from '#core/frontend/quotas/client-quota.js'
 import type { Quotas } from '#core/frontend/quotas/quotas.js'
 import * as kafka from '#core/wire/kafka/messages.generated.js'
@@ -32,8 +33,8 @@ export class KafkaQuota extends ClientQuota {
   isHolding = false
   private head: RequestHead | undefined
   private readonly resume: () => void
-  private wakeFetch: (() => void) | undefined
-  private readonly onReadPass = (): void => this.wakeFetch?.()
+  private fetch: Waiter | undefined
+  private readonly onReadPass = (): void => this.fetch?.wake()
 
   constructor(quotas: Quotas, connection: QuotaClient & { advance(): void }) {
     super(quotas, connection)
@@ -58,13 +59,19 @@ export class KafkaQuota extends ClientQuota {
     if (head.api.message.key === produceKey) this.spend('produce', sizeBytes)
   }
 
-  /** If it returns false, `wake` is called later. The connection keeps its place in line from fetch to fetch. */
-  mayRead(wake: () => void): boolean {
+  /** If it returns false, the connection gets a place in line, which it keeps from fetch to fetch. */
+  mayRead(): boolean {
     const bytes = this.bytesOf('consume')
     if (bytes === undefined || bytes.isOpen) return true
-    this.wakeFetch = wake
     bytes.wait(this.onReadPass)
     return false
+  }
+
+  /** Resolves with false if the connection still may not read when the wait has timed out or been cancelled. */
+  async awaitRead(waiter: Waiter, untilMs: number): Promise<boolean> {
+    this.fetch = waiter
+    while (!this.mayRead()) if (!(await waiter.wait(untilMs))) return this.mayRead()
+    return true
   }
 
   withThrottleTime({ api: { message } }: RequestHead, response: unknown): unknown {

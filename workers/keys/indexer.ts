@@ -5,6 +5,7 @@
  * Whenever the index is in doubt, it is closed and opened again, as after a restart.
  */
 import type { ErrorName } from '#core/base/errors/error-table.js'
+import { Waiter } from '#core/base/clock/waiter.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { EventLoop } from '#core/frontend/event-loop.js'
 import { forEachBatch, type RecordBatchView } from '#core/storage/log/record-batch.js'
@@ -58,11 +59,13 @@ export class Indexer {
   private failure: StreamBusError | undefined
   private closedBy: StreamBusError | undefined
   private cancelFetch: (() => void) | undefined
-  private endRest: (() => void) | undefined
+  /** Paces the reading of the log while no query waits. */
+  private readonly rest: Waiter
 
   constructor(context: IndexerContext, partition: IndexedPartition) {
     this.context = context
     this.partition = partition
+    this.rest = new Waiter(context.loop)
     void this.follow()
   }
 
@@ -74,7 +77,7 @@ export class Indexer {
   ): Promise<Result> {
     for (let hasWaited = false; ; hasWaited = true) {
       if (this.closedBy !== undefined) throw this.closedBy
-      if (runningQuery.isCancelled) throw new StreamBusError('REQUEST_TIMED_OUT', 'the query was cancelled')
+      if (runningQuery.waiter.isCancelled) throw new StreamBusError('REQUEST_TIMED_OUT', 'the query was cancelled')
       try {
         if (this.covers(offset)) return search(this.index!)
       } catch (error) {
@@ -83,20 +86,15 @@ export class Indexer {
       }
       if (hasWaited && this.failure !== undefined) throw this.failure
       if (this.context.loop.nowMs() >= runningQuery.deadlineMs) throw this.stillBuilding(offset)
-      this.endRest?.()
-      await this.forOffsets.wait(offset, runningQuery, runningQuery.deadlineMs)
+      this.rest.wake()
+      await this.forOffsets.wait(offset, runningQuery.waiter, runningQuery.deadlineMs)
     }
   }
 
   /** Resolves when the key's next record arrives, or possibly earlier. */
   nextChange(runningQuery: RunningQuery, name: string, waitMs: number): Promise<void> {
-    this.endRest?.()
-    return this.forChanges.wait(name, runningQuery, this.context.loop.nowMs() + waitMs)
-  }
-
-  expire(nowMs: number): void {
-    this.forOffsets.expire(nowMs)
-    this.forChanges.expire(nowMs)
+    this.rest.wake()
+    return this.forChanges.wait(name, runningQuery.waiter, this.context.loop.nowMs() + waitMs)
   }
 
   /** Deletes the damaged run. The log is read again from where that run began. */
@@ -129,7 +127,7 @@ export class Indexer {
     const { index } = this
     this.index = undefined
     this.cancelFetch?.()
-    this.endRest?.()
+    this.rest.wake()
     this.forChanges.wakeAll()
     this.context.maintenance.attempt(this.partition, () => index?.close())
   }
@@ -150,16 +148,17 @@ export class Indexer {
   }
 
   private async follow(): Promise<void> {
+    const { loop } = this.context
     while (this.closedBy === undefined) {
       try {
         await this.step()
         this.failure = undefined
         this.forOffsets.wakeAll((offset) => this.covers(offset))
         const isAwaited = !this.forOffsets.isEmpty || !this.forChanges.isEmpty
-        if (!isAwaited && this.covers(this.highWatermark)) await this.rest(gatherMs)
+        if (!isAwaited && this.covers(this.highWatermark)) await this.rest.wait(loop.nowMs() + gatherMs)
       } catch (error) {
         this.fail(StreamBusError.from(error))
-        await this.rest(this.forOffsets.isEmpty ? retryMs : gatherMs)
+        await this.rest.wait(loop.nowMs() + (this.forOffsets.isEmpty ? retryMs : gatherMs))
       }
     }
   }
@@ -178,13 +177,6 @@ export class Indexer {
     this.failure = error
     this.forOffsets.wakeAll()
     this.forChanges.wakeAll()
-  }
-
-  private rest(durationMs: number): Promise<void> {
-    return new Promise((resolve) => {
-      this.endRest = resolve
-      this.context.loop.after(durationMs, resolve)
-    })
   }
 
   private async open(): Promise<void> {

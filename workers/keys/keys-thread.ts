@@ -5,6 +5,7 @@
 import { AsyncGate } from '#core/frontend/shards/async-gate.js'
 import { encodeUtf8 } from '#core/base/bytes/utf8.js'
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
+import { Waiter } from '#core/base/clock/waiter.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { EventLoop } from '#core/frontend/event-loop.js'
 import { noIndex } from '#core/frontend/keys/key-index.js'
@@ -51,7 +52,7 @@ export class KeysThread {
     this.send = send
     this.context = { logs, loop, maintenance, cache: new RunCache(disk), catchUp }
     this.queries = new Queries(logs, loop)
-    loop.every(tickMs, () => this.tick(loop.nowMs()))
+    loop.every(tickMs, () => maintenance.publish(loop.nowMs()))
   }
 
   receive(message: ToKeys): void {
@@ -78,20 +79,14 @@ export class KeysThread {
   }
 
   private cancel(id: number): void {
-    const runningQuery = this.runningQueries.get(id)
-    if (runningQuery === undefined) return
-    runningQuery.isCancelled = true
-    runningQuery.wake?.()
+    this.runningQueries.get(id)?.waiter.cancel()
   }
 
   private async answer({ id, partitionId, bytes, payer }: Extract<ToKeys, { kind: 'query' }>): Promise<void> {
     const indexer = this.indexers.get(partitionId)!
     const account = payer === undefined ? brokerAccount : this.accounts.tagged(payer)
-    const runningQuery = {
-      account,
-      deadlineMs: this.context.loop.nowMs() + fixedLimits.keyIndexWaitMs,
-      isCancelled: false,
-    }
+    const { loop } = this.context
+    const runningQuery = { account, deadlineMs: loop.nowMs() + fixedLimits.keyIndexWaitMs, waiter: new Waiter(loop) }
     this.runningQueries.set(id, runningQuery)
     this.context.maintenance.count('streambus_key_queries_total', 1)
     try {
@@ -124,10 +119,5 @@ export class KeysThread {
     if (query.kind === 'change') return this.queries.change(indexer, runningQuery, query)
     if (query.kind !== 'write') return this.queries.read(indexer, runningQuery, query)
     return { ...emptyAnswer, offset: await writeIfExpected(this.context, this.queries, indexer, runningQuery, query) }
-  }
-
-  private tick(nowMs: number): void {
-    for (const indexer of this.indexers.values()) indexer.expire(nowMs)
-    this.context.maintenance.publish(nowMs)
   }
 }

@@ -14,7 +14,10 @@ export const eventLoop: EventLoop = {
   timeMs: () => clock.timeMs(),
   nextTurn: (task) => void setImmediate(task),
   afterPromises: (task) => void Promise.resolve().then(() => process.nextTick(task)),
-  after: (delayMs, task) => void setTimeout(task, delayMs),
+  after: (delayMs, task) => {
+    const timer = setTimeout(task, delayMs)
+    return () => clearTimeout(timer)
+  },
   every: (intervalMs, task) => {
     const timer = setInterval(task, intervalMs)
     return () => clearInterval(timer)

@@ -25,7 +25,7 @@ import { CoordinatorLink } from './coordinator-link.js'
 import { QueueAdmin } from './queue-admin.js'
 import { Redrives } from './redrives.js'
 import { TakenRecords } from './taken-records.js'
-import { type Waiter, WaitingTakes } from './waiting-takes.js'
+import { type WaitingTake, WaitingTakes } from './waiting-takes.js'
 
 export type QueueCaller = CoordinatorCaller & AdmittedCaller & { readonly account: Account }
 
@@ -84,14 +84,14 @@ export class Queues {
     this.services.admission.admit(caller, take.maxRecords > 0 ? 'TakeJobs' : 'SettleJobs', take.group)
     this.requireTopics(caller, take)
     checkWorker(take.worker)
-    const waiter = take.maxRecords > 0 && take.waitMs > 0 ? this.waiting.add(take.group, take.worker) : undefined
+    const parked = take.maxRecords > 0 && take.waitMs > 0 ? this.waiting.add(take.group, take.worker) : undefined
     try {
-      const first = await this.ask(caller, take, waiter === undefined ? 0 : this.waiting.id)
-      const { taken } = waiter === undefined ? first : await this.awaitWork(caller, take, waiter, first)
+      const first = await this.ask(caller, take, parked === undefined ? 0 : this.waiting.id)
+      const { taken } = parked === undefined ? first : await this.awaitWork(caller, take, parked, first)
       const parts = taken.length === 0 ? [] : await this.read(caller, take, taken)
       return { stale: first.stale, lockMs: first.lockMs, parts }
     } finally {
-      if (waiter !== undefined) this.waiting.delete(waiter)
+      if (parked !== undefined) this.waiting.delete(parked)
     }
   }
 
@@ -123,7 +123,7 @@ export class Queues {
     }
   }
 
-  private async awaitWork(caller: QueueCaller, take: Take, waiter: Waiter, first: Answered<'take'>) {
+  private async awaitWork(caller: QueueCaller, take: Take, parked: WaitingTake, first: Answered<'take'>) {
     const { context, admission } = this.services
     const { loop } = context
     const untilMs = loop.nowMs() + take.waitMs
@@ -135,20 +135,20 @@ export class Queues {
     try {
       while (answer.taken.length === 0) {
         // Asking again shows the coordinator that the worker is still there.
-        await this.waiting.wait(waiter, Math.min(untilMs, loop.nowMs() + parkMs))
+        await this.waiting.wait(parked, Math.min(untilMs, loop.nowMs() + parkMs))
         answer = { ...answer, hasMore: true }
-        if (waiter.isEnded || caller.isClosed || context.isStopping() || loop.nowMs() >= untilMs) break
+        if (parked.waiter.isCancelled || caller.isClosed || context.isStopping() || loop.nowMs() >= untilMs) break
         if (names.some(isRecreated)) break
         admission.rights.enforce(caller, takeRow, take.group)
         this.requireTopics(caller, take)
         answer = await this.ask(caller, { ...take, settlements: [] }, this.waiting.id)
-        if (answer.hasMore && answer.taken.length === 0) this.waiting.passOn(waiter.line)
+        if (answer.hasMore && answer.taken.length === 0) this.waiting.passOn(parked.line)
       }
     } catch (error) {
       // The client must learn that its settlements have applied. Its next take gets the error.
       if (take.settlements.length === 0 || needsRepeat(take, error)) throw error
     } finally {
-      if (answer.hasMore) this.waiting.passOn(waiter.line)
+      if (answer.hasMore) this.waiting.passOn(parked.line)
     }
     return answer
   }

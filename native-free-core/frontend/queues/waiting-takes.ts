@@ -5,32 +5,29 @@
  * A notice wakes one take of its queue. While takes report that work is left, each wakes two more. So a single job
  * doesn't send all idle workers to the coordinator, and a burst reaches all of them in a few rounds.
  */
+import { Waiter } from '#core/base/clock/waiter.js'
 import type { PartitionImage } from '#core/cluster/metadata/metadata-image.js'
 import type { EventLoop } from '../event-loop.js'
 import { brokerCaller } from '../groups/broker-caller.js'
 import type { CoordinatorLink } from './coordinator-link.js'
 
 /** A take, from its start to its answer. */
-export interface Waiter {
+export interface WaitingTake {
   readonly line: Line
   readonly worker: string
+  readonly waiter: Waiter
   /** The number of the last notice that it has acted on. */
   notice: number
-  isEnded: boolean
-  wake: (() => void) | undefined
-  wakeAtMs: number
 }
 
 interface Line {
   readonly group: string
   readonly coordinator: PartitionImage
-  readonly waiters: Set<Waiter>
+  readonly takes: Set<WaitingTake>
   notice: number
 }
 
 const retryMs = 100
-/** Deadlines are checked at most this often, so that a take needs no timer of its own. */
-const tickMs = 10
 
 export class WaitingTakes {
   /** What coordinators call this front end. */
@@ -39,7 +36,6 @@ export class WaitingTakes {
   private readonly loop: EventLoop
   private readonly lines = new Map<string, Line>()
   private readonly watched = new Set<number>()
-  private timerMs = Number.POSITIVE_INFINITY
 
   constructor(link: CoordinatorLink, loop: EventLoop) {
     this.link = link
@@ -48,43 +44,41 @@ export class WaitingTakes {
   }
 
   /** Call it before the first question, because a notice may overtake the answer. */
-  add(group: string, worker: string): Waiter {
+  add(group: string, worker: string): WaitingTake {
     const line = this.lines.get(group) ?? {
       group,
       coordinator: this.link.coordinatorOf(group),
-      waiters: new Set(),
+      takes: new Set(),
       notice: 0,
     }
-    const waiter = { line, worker, notice: line.notice, isEnded: false, wake: undefined, wakeAtMs: 0 }
+    const take = { line, worker, waiter: new Waiter(this.loop), notice: line.notice }
     this.lines.set(group, line)
-    line.waiters.add(waiter)
-    return waiter
+    line.takes.add(take)
+    return take
   }
 
-  delete(waiter: Waiter): void {
-    const { line } = waiter
-    line.waiters.delete(waiter)
-    if (line.waiters.size === 0) this.lines.delete(line.group)
+  delete(take: WaitingTake): void {
+    const { line } = take
+    line.takes.delete(take)
+    if (line.takes.size === 0) this.lines.delete(line.group)
   }
 
   /** Resolves when the take should ask again, at `untilMs` at the latest. */
-  async wait(waiter: Waiter, untilMs: number): Promise<void> {
-    const { line } = waiter
-    if (waiter.notice === line.notice && !waiter.isEnded) {
+  async wait(take: WaitingTake, untilMs: number): Promise<void> {
+    const { line, waiter } = take
+    if (take.notice === line.notice && !waiter.isCancelled) {
       if (!this.watched.has(line.coordinator.partitionId)) void this.watch(line.coordinator)
-      waiter.wakeAtMs = untilMs
-      this.wakeBy(untilMs)
-      await new Promise<void>((resolve) => (waiter.wake = resolve))
+      await waiter.wait(untilMs)
     }
-    waiter.notice = line.notice
+    take.notice = line.notice
   }
 
   /** Wakes takes that have not asked since the last notice. */
   passOn(line: Line, count = 2): void {
     let left = count
-    for (const waiter of line.waiters) {
-      if (waiter.wake === undefined || waiter.notice === line.notice) continue
-      wake(waiter)
+    for (const { waiter, notice } of line.takes) {
+      if (!waiter.isWaiting || notice === line.notice) continue
+      waiter.wake()
       if (--left === 0) return
     }
   }
@@ -92,10 +86,8 @@ export class WaitingTakes {
   /** Answers the worker's takes now, or those of all workers. */
   end(only?: { readonly group: string; readonly worker: string }): void {
     for (const line of only === undefined ? this.lines.values() : [this.lines.get(only.group)]) {
-      for (const waiter of line?.waiters ?? []) {
-        if (only !== undefined && waiter.worker !== only.worker) continue
-        waiter.isEnded = true
-        wake(waiter)
+      for (const { worker, waiter } of line?.takes ?? []) {
+        if (only === undefined || worker === only.worker) waiter.cancel()
       }
     }
   }
@@ -118,29 +110,4 @@ export class WaitingTakes {
     }
     this.watched.delete(partitionId)
   }
-
-  private wakeBy(untilMs: number): void {
-    if (untilMs >= this.timerMs) return
-    const atMs = (this.timerMs = untilMs)
-    this.loop.after(Math.max(tickMs, Math.ceil(untilMs - this.loop.nowMs())), () => {
-      if (this.timerMs === atMs) this.wakeOverdue()
-    })
-  }
-
-  private wakeOverdue(): void {
-    const nowMs = this.loop.nowMs()
-    let nextMs = (this.timerMs = Number.POSITIVE_INFINITY)
-    for (const { waiters } of this.lines.values()) {
-      for (const waiter of waiters) {
-        if (waiter.wakeAtMs <= nowMs) wake(waiter)
-        else if (waiter.wake !== undefined) nextMs = Math.min(nextMs, waiter.wakeAtMs)
-      }
-    }
-    this.wakeBy(nextMs)
-  }
-}
-
-function wake(waiter: Waiter): void {
-  waiter.wake?.()
-  waiter.wake = undefined
 }

@@ -60,7 +60,7 @@ async function fetchInSession(
     return state
   }
   for (const partition of session.beginFetch(performance.now())) add(partition)
-  session.onChange = () => poll.wake?.()
+  session.onChange = () => poll.waiter.wake()
   await poll.run(() => {
     for (const partition of session.takeUncovered()) {
       const state = add(partition)

@@ -3,16 +3,17 @@
  * Runs on: Kafka worker. Touches: the shards' rings, a timer.
  */
 import { setTimeout as delay } from 'node:timers/promises'
+import { Waiter } from '#core/base/clock/waiter.js'
 import { errorTable } from '#core/base/errors/error-table.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { rowOf } from '#core/frontend/auth/authorize.js'
 import type * as kafka from '#core/wire/kafka/messages.generated.js'
+import { eventLoop } from '../../shared/event-loop.js'
 import type { ListenerCall } from '../api.js'
 import { findTopic, mapWithYields, isAuthorized, unknownTopic } from '../apis/lookup.js'
 import { latest } from '../apis/offsets.js'
 import { FetchReader } from './fetch-reader.js'
 import { FetchPartitionState, type NamedTopic } from './fetch-partition.js'
-import type { KafkaQuota } from '../kafka-quota.js'
 
 const row = rowOf('Fetch')
 /** Up to this many changed partitions are read at once. With more, it is cheaper to survey their sizes first. */
@@ -21,24 +22,20 @@ const maxUnsurveyed = 4
 const noRecordsPauseMs = 50
 
 export class Poll {
-  /** Makes a waiting poll look again. */
-  wake: (() => void) | undefined
+  /** Wake it to make the poll look again. Cancelling it ends the waiting. */
+  readonly waiter = new Waiter(eventLoop)
   private readonly call: ListenerCall
   private readonly request: kafka.FetchRequest
   private readonly wanted: FetchPartitionState[] = []
   /** The partitions that have changed since their last survey. */
   private readonly changed = new Set<FetchPartitionState>()
-  private isOver = false
+  private untilMs = 0
   private isWatching = false
   private addMore: (() => void) | undefined
   private lastTopic: { readonly named: NamedTopic; readonly found: ReturnType<typeof findTopic> } | undefined
   private readonly onChange = (wanted: FetchPartitionState): void => {
     this.changed.add(wanted)
-    this.wake?.()
-  }
-  private readonly end = (): void => {
-    this.isOver = true
-    this.wake?.()
+    this.waiter.wake()
   }
 
   constructor(call: ListenerCall, request: kafka.FetchRequest) {
@@ -56,7 +53,7 @@ export class Poll {
     const partitionId = typeof partition === 'number' ? -1 : partition.partitionId
     const wanted = new FetchPartitionState(partitionId, asked, this.request.isolationLevel, this.onChange)
     if (typeof partition === 'number') {
-      this.isOver = true
+      this.waiter.cancel()
       wanted.answer.errorCode = partition
     } else {
       this.wanted.push(wanted)
@@ -75,30 +72,26 @@ export class Poll {
     const { principal } = caller
     const waitMs = Math.min(request.maxWaitMs, broker.config.maxFetchWaitMs)
     this.addMore = addMore
-    this.isOver ||= waitMs <= 0 || (this.wanted.length === 0 && addMore === undefined)
-    let timer: NodeJS.Timeout | undefined
-    caller.onAbort = this.end
+    this.untilMs = eventLoop.nowMs() + waitMs
+    if (this.wanted.length === 0 && addMore === undefined) this.waiter.cancel()
+    caller.onAbort = () => this.waiter.cancel()
     let mayPause = false
     let ready: FetchPartitionState[]
-    try {
-      for (let isKnown = this.recallEnds(); ; isKnown = false) {
-        if (!this.isOver && (!isKnown || quota !== undefined)) timer ??= setTimeout(this.end, waitMs)
-        if (!isKnown) await this.awaitRecords(request.minBytes)
-        // A lapsed login's rights are out of date. The client fetches again after it has logged in.
-        const mayRead = (quota === undefined || (await this.awaitQuota(quota))) && !caller.login.hasLapsed
-        if (caller.principal !== principal) this.refuseForbidden()
-        ready = this.wanted.filter(({ hasRecords }) => hasRecords && mayRead)
-        if (ready.length === 0 || caller.isClosed) break
-        if (readAhead.reading !== undefined) await readAhead.reading
-        readAhead.prepare(ready, request.minBytes)
-        const gathering = new FetchReader(call, ready, request.maxBytes)
-        await gathering.run()
-        mayPause = !gathering.hasRecords && (gathering.hasEmptyBatches || gathering.isFull)
-        // Don't respond early for an empty batch at the end of a log: kafka-go would go back to offset 1.
-        if (!mayPause || gathering.isFull || this.isOver) break
-      }
-    } finally {
-      clearTimeout(timer)
+    for (let isKnown = this.recallEnds(); ; isKnown = false) {
+      if (!isKnown) await this.awaitRecords(request.minBytes)
+      const needsQuota = quota !== undefined && this.wanted.some(({ hasRecords }) => hasRecords)
+      // A lapsed login's rights are out of date. The client fetches again after it has logged in.
+      const mayRead = (!needsQuota || (await quota.awaitRead(this.waiter, this.untilMs))) && !caller.login.hasLapsed
+      if (caller.principal !== principal) this.refuseForbidden()
+      ready = this.wanted.filter(({ hasRecords }) => hasRecords && mayRead)
+      if (ready.length === 0 || caller.isClosed) break
+      if (readAhead.reading !== undefined) await readAhead.reading
+      readAhead.prepare(ready, request.minBytes)
+      const gathering = new FetchReader(call, ready, request.maxBytes)
+      await gathering.run()
+      mayPause = !gathering.hasRecords && (gathering.hasEmptyBatches || gathering.isFull)
+      // Don't respond early for an empty batch at the end of a log: kafka-go would go back to offset 1.
+      if (!mayPause || gathering.isFull || this.isOver) break
     }
     let sentBytes = 0
     for (const { answer, partitionId, recordCount } of this.wanted) {
@@ -113,6 +106,10 @@ export class Poll {
     if (mayPause && waitMs > 0) await delay(Math.min(waitMs, noRecordsPauseMs))
   }
 
+  private get isOver(): boolean {
+    return this.waiter.isCancelled || eventLoop.nowMs() >= this.untilMs
+  }
+
   /** Returns true if the fetch needs no survey: all its partitions were read ahead, and none has changed. */
   private recallEnds(): boolean {
     const { broker, caller } = this.call
@@ -123,15 +120,6 @@ export class Poll {
       wanted.surveyed(end, batches!.leftBytes)
     }
     return this.has(this.request.minBytes)
-  }
-
-  /** Resolves with false if the fetch's time is up first. */
-  private async awaitQuota(quota: KafkaQuota): Promise<boolean> {
-    while (this.wanted.some(({ hasRecords }) => hasRecords) && !quota.mayRead(() => this.wake?.())) {
-      if (this.isOver) return false
-      await new Promise<void>((resolve) => (this.wake = resolve))
-    }
-    return true
   }
 
   private async awaitRecords(minBytes: number): Promise<void> {
@@ -172,7 +160,7 @@ export class Poll {
       wanted.note(StreamBusError.from(error).code, -1, -1)
     }
     this.call.broker.watch.delete(wanted)
-    this.isOver = true
+    this.waiter.cancel()
   }
 
   private async waitFor(minBytes: number): Promise<void> {
@@ -180,7 +168,7 @@ export class Poll {
     for (this.lookForMore(); !this.isOver; this.lookForMore()) {
       const isExact = changed.size === 0
       if ((isExact || (minBytes <= 1 && changed.size <= maxUnsurveyed)) && this.has(minBytes)) return
-      if (isExact) await new Promise<void>((resolve) => (this.wake = resolve))
+      if (isExact) await this.waiter.wait(this.untilMs)
       else {
         const surveyed = this.call.broker.watch.survey(changed)
         changed.clear()

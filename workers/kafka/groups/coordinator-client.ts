@@ -4,6 +4,7 @@
  */
 import { ByteReader } from '#core/base/bytes/byte-reader.js'
 import { ByteWriter } from '#core/base/bytes/byte-writer.js'
+import { Waiter } from '#core/base/clock/waiter.js'
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import { groupPartitionOf } from '#core/coordinators/common/group-partition.js'
 import {
@@ -18,6 +19,7 @@ import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { audited } from '#core/frontend/auth/audit.js'
 import type { Operation } from '#core/frontend/auth/principal.js'
 import type { ApiName } from '#core/wire/protocol/codecs.generated.js'
+import { eventLoop } from '../../shared/event-loop.js'
 import type { KafkaCall } from '../api.js'
 
 interface Message<Request, Response> {
@@ -112,19 +114,17 @@ export async function retryUntilAnswered<Answer>(
   { caller }: KafkaCall,
   ask: (isRepeat: boolean) => Promise<Answer | null>,
 ): Promise<Answer> {
+  const waiter = new Waiter(eventLoop)
   for (let isRepeat = false; !caller.isClosed; isRepeat = true) {
-    let timer: NodeJS.Timeout | undefined
     // Listen before sending the request, because the event can arrive together with the response.
-    const woken = new Promise<void>((resolve) => {
-      timer = setTimeout(resolve, repeatMs)
-      caller.onGroupChanged = caller.onAbort = () => resolve()
-    })
+    const woken = waiter.wait(eventLoop.nowMs() + repeatMs)
+    caller.onGroupChanged = caller.onAbort = () => waiter.wake()
     try {
       const answer = await ask(isRepeat)
       if (answer !== null && !caller.isClosed) return answer
       await woken
     } finally {
-      clearTimeout(timer)
+      waiter.wake()
       caller.onGroupChanged = caller.onAbort = undefined
     }
   }

@@ -3,6 +3,7 @@
  * Runs on: Kafka worker. Touches: the queue's coordinator, the topics' records (reads).
  */
 import { setTimeout as delay } from 'node:timers/promises'
+import { Waiter } from '#core/base/clock/waiter.js'
 import { errorTable } from '#core/base/errors/error-table.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { TopicImage } from '#core/cluster/metadata/metadata-image.js'
@@ -11,10 +12,10 @@ import { rowOf } from '#core/frontend/auth/authorize.js'
 import type { Take, Taken, TakenPart } from '#core/frontend/queues/queues.js'
 import { noBytes } from '#core/wire/kafka/kafka-wire.js'
 import type * as kafka from '#core/wire/kafka/messages.generated.js'
+import { eventLoop } from '../../shared/event-loop.js'
 import type { ListenerCall } from '../api.js'
 import { findTopic, unknownTopic } from '../apis/lookup.js'
 import { failureOf, type KafkaOutcome, success } from '../kafka-errors.js'
-import type { KafkaQuota } from '../kafka-quota.js'
 import { rangesOf } from './acknowledgements.js'
 import { patiently, retryPauseMs } from './patience.js'
 import type { ShareMember, ShareSession } from './share-sessions.js'
@@ -104,11 +105,13 @@ export class ShareExchange {
     const mayWait = !hasMoved && request.minBytes > 0
     let waitMs = mayWait ? Math.max(0, Math.min(request.maxWaitMs, broker.config.maxFetchWaitMs)) : 0
     const { quota } = caller
-    if (quota?.mayRead(() => undefined) === false) {
-      const untilMs = performance.now() + waitMs
+    if (quota?.mayRead() === false) {
+      const untilMs = eventLoop.nowMs() + waitMs
+      const waiter = new Waiter(eventLoop)
+      caller.onAbort = () => waiter.cancel()
       await this.settle()
-      if (!(await this.awaitQuota(quota, untilMs))) return
-      waitMs = untilMs - performance.now()
+      if (!(await quota.awaitRead(waiter, untilMs)) || caller.isClosed) return
+      waitMs = untilMs - eventLoop.nowMs()
     }
     const maxBytes = Math.min(request.maxBytes, broker.bufferBudget.fetchBytes, quota?.pieceBytes ?? request.maxBytes)
     const finishesBatch = request.shareAcquireMode === batchOptimized
@@ -151,23 +154,6 @@ export class ShareExchange {
   private fail(topicId: string, partition: number, outcome: KafkaOutcome): void {
     const answer = Object.assign(this.answerFor(topicId, partition), outcome)
     if (outcome.errorCode === notLeader) answer.currentLeader = unknownLeader
-  }
-
-  /** Resolves with false if the fetch's time is up first. */
-  private async awaitQuota(quota: KafkaQuota, untilMs: number): Promise<boolean> {
-    const { caller } = this.call
-    let wake: (() => void) | undefined
-    while (!caller.isClosed) {
-      if (quota.mayRead(() => wake?.())) return true
-      if (performance.now() >= untilMs) break
-      let timer: NodeJS.Timeout | undefined
-      await new Promise<void>((resolve) => {
-        timer = setTimeout(resolve, untilMs - performance.now())
-        caller.onAbort = wake = resolve
-      })
-      clearTimeout(timer)
-    }
-    return false
   }
 
   /** Resolves with undefined after a failure, which is then in the answers. */

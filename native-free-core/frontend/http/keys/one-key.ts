@@ -3,6 +3,7 @@
  * Runs on: main. Touches: the key index through FrontEndServices.
  */
 import { encodeUtf8 } from '#core/base/bytes/utf8.js'
+import { Waiter } from '#core/base/clock/waiter.js'
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import { findLatest, withKeys } from '../../operations/keys.js'
 import type { KeyIndex, KeyRange, LatestRecord, RangeOptions } from '../../keys/key-index.js'
@@ -25,8 +26,7 @@ export class OneKey {
   /** These two follow the key if `value` finds it elsewhere. */
   partition: number
   partitionId: number
-  /** Ends the wait for a change. */
-  interrupt = (): void => undefined
+  private readonly waiter: Waiter
 
   constructor(call: Call, { partition, keyEncoding }: KeyFields) {
     const { topic: name = '', key = '' } = call.params
@@ -40,7 +40,8 @@ export class OneKey {
     }
     this.partition = partition ?? partitionForKey(bytes, this.topic.partitions.length)
     this.partitionId = call.services.partitionNamed(call, name, this.partition).partitionId
-    call.onClose(() => this.interrupt())
+    this.waiter = new Waiter(call.services.context.loop)
+    call.onClose(() => this.waiter.cancel())
   }
 
   /** A deleted key has no record. */
@@ -55,11 +56,12 @@ export class OneKey {
     return this.ask((keys) => keys.records(this.partitionId, this.bytes, options))
   }
 
-  /** Resolves when the key gets a record at or above the offset, and sometimes before. */
-  async change(fromOffset: number): Promise<void> {
+  /** Resolves when the key gets a record at or above the offset, at `untilMs`, and sometimes before. */
+  async change(fromOffset: number, untilMs?: number): Promise<void> {
     await this.ask((keys) => {
       const { answer, cancel } = keys.change(this.partitionId, this.bytes, fromOffset, fixedLimits.keyChangeWaitMs)
-      return Promise.race([answer, new Promise<void>((resolve) => (this.interrupt = resolve)).then(cancel)])
+      const givenUp = this.waiter.wait(untilMs).then((isAnswered) => isAnswered || cancel())
+      return Promise.race([answer.finally(() => this.waiter.wake()), givenUp])
     })
   }
 

@@ -64,14 +64,11 @@ async function nextValue(
   isKnown: (record: KeyRecord | undefined) => boolean,
   waitMs: number = readDefaults.waitMs,
 ): Promise<KeyRecord | undefined> {
-  let isDue = false
-  key.call.setDeadline(waitMs, () => {
-    isDue = true
-    key.interrupt()
-  })
+  const { loop } = key.call.services.context
+  const untilMs = loop.nowMs() + waitMs
   for (let latest = await key.value(); ; latest = await key.value(latest.endOffset)) {
-    if (isDue || !isKnown(latest.record)) return latest.record
-    await key.change(latest.endOffset)
+    if (loop.nowMs() >= untilMs || !isKnown(latest.record)) return latest.record
+    await key.change(latest.endOffset, untilMs)
   }
 }
 

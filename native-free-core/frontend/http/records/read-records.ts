@@ -96,15 +96,12 @@ async function waitForMore(
   waitMs: number,
 ): Promise<Found> {
   const tail = new TopicTail(call, request.topic, request)
-  let isDue = false
-  call.setDeadline(waitMs, () => {
-    isDue = true
-    tail.interrupt()
-  })
+  const { loop } = call.services.context
+  const untilMs = loop.nowMs() + waitMs
   try {
     await tail.open(next)
     let records: RecordText[] = []
-    while (records.length === 0 && !isDue) records = await tail.next(request.limit)
+    while (records.length === 0 && loop.nowMs() < untilMs) records = await tail.next(request.limit, untilMs)
     return { records, previous, next: tail.offsets, isUpToDate: tail.isUpToDate }
   } finally {
     tail.close()

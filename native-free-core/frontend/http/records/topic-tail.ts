@@ -4,6 +4,7 @@
  */
 import { type Offsets, resumeTokenOf } from '#core/client/resume-token.js'
 import { earliestOffset } from '#core/client/subscription.js'
+import { Waiter } from '#core/base/clock/waiter.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { Block } from '#core/base/bytes/block-pool.js'
 import type { ReadEncoding } from '../../requests/json-rules.js'
@@ -42,14 +43,15 @@ export class TopicTail {
   private compacted: Offsets | undefined
   private queuedBytes = 0
   private failure: StreamBusError | undefined
-  private wake: (() => void) | undefined
+  private readonly waiter: Waiter
 
   constructor(call: Call, topic: TopicImage, options: ReadOptions) {
     this.call = call
     this.topic = topic
     this.options = options
+    this.waiter = new Waiter(call.services.context.loop)
     call.receiver = this
-    call.onClose(() => this.interrupt())
+    call.onClose(() => this.waiter.cancel())
   }
 
   /**
@@ -122,14 +124,12 @@ export class TopicTail {
   }
 
   /**
-   * Waits for new records. Returns none if the offsets have moved past records that don't match, or the wait was
-   * interrupted.
+   * Waits for new records. Returns none if the offsets have moved past records that don't match, the time is up,
+   * or the wait was interrupted.
    */
-  async next(limit: number): Promise<RecordText[]> {
+  async next(limit: number, untilMs?: number): Promise<RecordText[]> {
     const { call, queue } = this
-    if (queue.length === 0 && this.failure === undefined && !call.isClosed) {
-      await new Promise<void>((resolve) => (this.wake = resolve))
-    }
+    if (queue.length === 0 && this.failure === undefined) await this.waiter.wait(untilMs)
     if (call.isClosed) throw requestEnded()
     if (queue.length === 0 && this.failure !== undefined) throw this.failure
     const records: RecordText[] = []
@@ -146,8 +146,7 @@ export class TopicTail {
   }
 
   interrupt(): void {
-    this.wake?.()
-    this.wake = undefined
+    this.waiter.wake()
   }
 
   close(): void {
