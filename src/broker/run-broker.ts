@@ -118,7 +118,7 @@ function watch(broker: Broker, systemd: SystemdNotifier | undefined, log: Log): 
   const intervalMs = watchdogIntervalMs(process.env)
   if (systemd === undefined || intervalMs === undefined) return undefined
   const notifyAlive = (): void => systemd.sendNotice({ WATCHDOG: 1 })
-  return new Watchdog({ intervalMs, probe: () => broker.probe(), notifyAlive, log })
+  return new Watchdog({ intervalMs, probe: () => broker.parts.probe(), notifyAlive, log })
 }
 
 /** Loads the YAML parser only if there is a file, because that takes 7 ms. */
@@ -204,7 +204,7 @@ async function stop(broker: Broker, signal: StopSignal, log: Log): Promise<numbe
   await broker.close()
   clearTimeout(timer)
   const duration = durationText(performance.now() - started)
-  const reason = broker.offlineReason
+  const reason = broker.parts.offlineReason
   if (reason === undefined) log.info(`stopped cleanly after ${duration}`)
   else {
     const next = 'the next start settles what its journal holds'

@@ -11,7 +11,8 @@ import { RecentLog } from './process/recent-log.js'
 import { TemporaryFolder } from './process/temporary-folder.js'
 import type { TestHooks } from './test-hooks.js'
 import { findWorkers } from './worker-files.js'
-import { Broker, type ClusterWaitOptions } from './broker.js'
+import { Broker } from './broker.js'
+import type { ClusterWaitOptions } from './broker-parts.js'
 
 export type { Broker }
 export type { BrokerFacts } from './broker-facts.js'
@@ -81,7 +82,7 @@ export async function startLoaded(
     ...waiting,
   })
   try {
-    await broker.start()
+    await broker.parts.start()
     return broker
   } catch (error) {
     await broker.abandon()

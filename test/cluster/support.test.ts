@@ -145,7 +145,7 @@ describe('inspecting a cluster', () => {
     await cluster.broker(1).reload('a test')
     expect(cluster.logs(1).join()).to.contain('planted')
     // No known line has these, so the test stands in for a careless one.
-    const { log } = cluster.broker(1)['around']
+    const log = cluster.broker(1)['log']
     const others = ['planted as the secret', 'planted in the environment', 'https://me:planted@host', '"a "planted']
     const pem = readFileSync(`${folder}/key`, 'utf8')
     for (const one of [...secrets.filter((secret) => !pem.includes(secret)), pem, ...others])

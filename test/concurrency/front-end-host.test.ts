@@ -16,7 +16,7 @@ import { createToken } from '#src/broker/gateway/token-hashing.js'
 import { type Broker, startBroker } from '#src/broker/start-broker.js'
 import { type TestHooks, workersIn } from '#src/broker/test-hooks.js'
 import { type FrontEndHost, FrontEndProxy } from '#src/broker/threads/front-end-proxy.js'
-import type { FrontEndRings } from '#src/broker/threads/worker-fleet.js'
+import type { FrontEndRings } from '#src/broker/threads/front-end-workers.js'
 import { findWorkers } from '#src/broker/worker-files.js'
 import { type Client, connect } from '#src/client/index.js'
 import type { LineSettings } from './line-front-end.js'
@@ -103,7 +103,7 @@ describe('the host of a front end in a worker', () => {
       check = task
       return () => undefined
     }
-    proxy = await broker.startFrontEnd((host) => new LineProxy(host, every))
+    proxy = await broker.parts.startFrontEnd((host) => new LineProxy(host, every))
     await client.admin().createTopic({ name: 'orders' })
   })
 

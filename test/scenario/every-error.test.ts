@@ -155,7 +155,7 @@ describe('every error', () => {
   /** Topics are made while the thread that keeps the metadata is gone. */
   async function withoutMetadata(): Promise<Met> {
     const doomed = await startBroker({ ...small, dataFolder: join(folder, 'doomed'), port: 0 })
-    const { thread } = (doomed as unknown as { metadata: { thread: MetadataHandle } }).metadata
+    const { thread } = (doomed.parts as unknown as { metadata: { thread: MetadataHandle } }).metadata
     await thread.terminate()
     const met = await thrownBy(() => doomed.change({ type: 'deleteTopic', version: 1, name: 't' }))
     await doomed.abandon()

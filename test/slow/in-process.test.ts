@@ -125,8 +125,7 @@ describe('a broker in this process', () => {
     })
     const first = await start((error) => died(error))
     await produce(first, 'one')
-    const { metadata } = first as unknown as { metadata: { thread: { terminate(): Promise<void> } } }
-    await metadata.thread.terminate()
+    await first.parts['metadata']!['thread'].terminate()
     await death
     expect(readdirSync(dataFolder)).to.include('broker.lock')
     const refused = await start().catch((thrown: unknown) => thrown as StreamBusError)
@@ -156,7 +155,7 @@ describe('a broker in this process', () => {
     const testHooks = { startWorker } as TestHooks
     const broker = await start(undefined, { testHooks, journalMemoryBytes: 32 << 20 })
     // A shard that answers has had a turn, and asked for what it needs before.
-    await Promise.all(broker.probe().map(({ answered }) => answered))
+    await Promise.all(broker.parts.probe().map(({ answered }) => answered))
     expect(spawned).to.deep.equal(['metadata', 'shard'])
     await produce(broker, 'one')
     await until(() => spawned.includes('sync'))

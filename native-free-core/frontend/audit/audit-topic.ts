@@ -118,7 +118,7 @@ export class AuditTopic {
     this.isWatching = oldest !== undefined
     if (oldest === undefined) return
     // Short steps, so that a timer doesn't keep a stopped broker's process alive.
-    if (loop.nowMs() - oldest.sinceMs < fixedLimits.auditWaitMs) return loop.after(100, () => this.watch())
+    if (loop.nowMs() - oldest.sinceMs < fixedLimits.auditWaitMs) return void loop.after(100, () => this.watch())
     this.isWatching = false
     this.isLate = true
     this.options.warn(`the audit topic can't be written: ${this.problem}. Changes go ahead, and this log has them`)

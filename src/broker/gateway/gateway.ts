@@ -6,44 +6,34 @@ import { resolve } from 'node:path'
 import { setNativeCopy } from '#core/base/bytes/copy-bytes.js'
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import type { BrokerConfig } from '#core/base/config/broker-config.js'
-import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { KeyTarget } from '#core/frontend/keys/key-index.js'
 import type { ShardChannel } from '#core/threads/mailbox/control.js'
 import { hasShardSockets } from '#core/threads/mailbox/socket-loans.js'
 import type { ThreadMetrics } from '#core/threads/metrics/prometheus.js'
 import { sharedClockOffsetMs } from '#core/threads/metrics/shared-clock.js'
-import { createMetricsMemory, MetricsReader } from '#core/threads/metrics/shared-metrics.js'
+import { createMetricsMemory } from '#core/threads/metrics/shared-metrics.js'
 import { Connections } from '#core/frontend/connections/connections.js'
 import { AuthenticationFailures } from '#core/frontend/auth/authentication-failures.js'
 import { Authenticator, loginsOffText } from '#core/frontend/auth/authenticator.js'
-import { type Authorize, authorizeByRole, rowOf } from '#core/frontend/auth/authorize.js'
+import { type Authorize, authorizeByRole } from '#core/frontend/auth/authorize.js'
 import { type AuditEntry, type AuditSink, AuditTrail } from '#core/frontend/auth/audit.js'
-import { tunnelSubprotocol } from '#core/wire/protocol/tunnel-frame.js'
-import { BinarySession } from './binary-session.js'
 import type { ConsoleFiles } from './console-page.js'
-import { chooseTransport, preloadTransport } from './choose-transport.js'
+import { preloadTransport } from './choose-transport.js'
 import type { ClusterAccess } from '#core/frontend/cluster-access.js'
 import { eventLoop } from './event-loop.js'
 import { exposureOf, wantedFrontEnd } from './front-end-rule.js'
-import { binarySubprotocol, OriginPolicy, jsonSubprotocol, type Subprotocol, type Verdict } from './origin-policy.js'
 import type { GatewayContext } from './gateway-context.js'
 import { type FilterListener, type FilterPort, Filters } from '#core/frontend/reads/filters.js'
 import { FrontEndMetrics } from '#core/frontend/figures/front-end-metrics.js'
-import { type HttpSources, serveEndpoint } from './http-endpoints.js'
-import type { GrpcListener, GrpcOptions } from '../grpc/grpc-listener.js'
-import type { HttpApiOptions } from '#core/frontend/http/http-api.js'
-import { LazyApi } from './lazy-api.js'
-import { JsonSession } from './json-session.js'
-import { Health } from './health.js'
+import type { Health } from './health.js'
 import { LeaderPushes } from './leader-pushes.js'
 import { LazyOidc } from '#core/frontend/oidc/lazy-oidc.js'
+import { hasGrpc, Listeners } from './listeners.js'
+import { createMonitors } from './monitors.js'
 import { MainGauges } from './main-gauges.js'
-import { RequestTurns } from '#core/frontend/fair/request-turns.js'
-import { Backlog } from '#core/frontend/http/backlog.js'
 import { type PassSocket, ProduceSockets } from './produce-sockets/produce-sockets.js'
-import { Observer } from './observer.js'
+import type { Observer } from './observer.js'
 import { FrontEndServices } from '#core/frontend/front-end-services.js'
-import type { Principal } from '#core/frontend/auth/principal.js'
 import { ProduceStages } from '#core/frontend/shards/produce-stages.js'
 import type { ReadRings } from '#core/frontend/reads/read-proxy.js'
 import type { StoreTracer } from '#core/frontend/tracing/store-tracer.js'
@@ -55,21 +45,11 @@ import { slowSubscriptions } from './slow-subscriptions.js'
 import { BrokerAudit } from './broker-audit.js'
 import { CutOffSessionCloser } from './cut-off-session-closer.js'
 import { ticketCrypto } from './ticket-crypto.js'
-import { type TunnelOrigin, TunnelSession } from './tunnel-session.js'
-import { shuttingDown, rejectConnection } from './reject-connection.js'
+import { shuttingDown } from './reject-connection.js'
 import { codecs } from './unpackers.js'
 import type { StartWorker } from '../test-hooks.js'
 import type { TokenTable } from '#core/frontend/auth/token-table.js'
-import {
-  type Acceptance,
-  isApiPath,
-  type Socket,
-  type SocketHandler,
-  type TlsMaterial,
-  type Transport,
-  type TransportOptions,
-  type UpgradeRequest,
-} from './transport.js'
+import type { TlsMaterial, Transport, TransportOptions } from './transport.js'
 import { SchemasProxy } from '../threads/schemas-proxy.js'
 import { hasRegistry } from '#core/cluster/metadata/internal-topics.js'
 
@@ -118,14 +98,7 @@ export interface GatewayLog extends AuditSink {
   warn(message: string): void
 }
 
-const sessionClasses = {
-  [binarySubprotocol]: BinarySession,
-  [jsonSubprotocol]: JsonSession,
-  [tunnelSubprotocol]: TunnelSession,
-}
 const sweepIntervalMs = 1000
-/** Added to maxFrameBytes, so that a slightly oversized frame still gets a typed error. */
-const payloadSlackBytes = 64 * 1024
 /** The time allowed for sending responses and failure messages before sockets are closed. */
 const gonePollMs = 10
 
@@ -139,33 +112,20 @@ export class Gateway {
   /** Writes an entry to the audit log and the history. */
   readonly audited: (entry: AuditEntry) => void
   readonly audit: BrokerAudit
-  readonly frontEnd: 'uws' | 'ws'
-  /** Why that front end was chosen. */
-  readonly frontEndReason: string
+  readonly listeners: Listeners
   /** Called about once a second while the gateway is open, so that the broker needs no timer of its own. */
   onTick: () => void = () => undefined
-  private readonly config: BrokerConfig
-  private readonly originPolicy: OriginPolicy
-  private readonly api: LazyApi
-  private readonly transport: Transport
   private readonly router: Router
   private readonly filters: Filters
   private readonly schemas: SchemasProxy
   private readonly context: GatewayContext
   private readonly authenticator: Authenticator
   private readonly oidc: LazyOidc
-  private readonly failures: AuthenticationFailures
   private readonly connections: Connections<Session>
   private readonly gauges: MainGauges
   private readonly observer: Observer
-  private readonly tunnelBacklog = new Backlog()
-  /** Undefined if gRPC is off. */
-  private grpcOptions: Omit<GrpcOptions, 'addressOf'> | undefined
-  private grpc: GrpcListener | undefined
-  private connectionsOpened = 0
   private sweep: NodeJS.Timeout | undefined
   private isStopping = false
-  private listeningPort = 0
 
   /** Loads what the listener needs, ahead of time. */
   static preload(config: BrokerConfig): void {
@@ -183,8 +143,6 @@ export class Gateway {
   private constructor(options: GatewayOptions) {
     setNativeCopy(Buffer.prototype)
     const { config } = options
-    const { nowMs } = eventLoop
-    this.config = config
     const memory = createMetricsMemory('main')
     this.metrics = new FrontEndMetrics(memory, 'main')
     this.gauges = new MainGauges(this.metrics.writer)
@@ -199,12 +157,9 @@ export class Gateway {
       onChange: () => this.reviewAccess(),
     })
     this.audit = new BrokerAudit(options.log, options.hasAuditTopic ? () => this.services : undefined)
-    this.failures = new AuthenticationFailures(this.metrics, options.log, options.firstFailureDelayMs)
-    const isOpenToAll = () => !this.authenticator.isRequired && options.tls?.clientCa === undefined
     const maxSockets = Math.floor(socketsWithin(options.openFiles) / (config.kafkaPort < 0 ? 1 : 2))
     this.maxSockets = maxSockets
-    const hasGrpc = config.grpcPort >= 0 || config.grpcPortOffset > 0
-    const listenerCount = hasGrpc ? 2 : 1
+    const listenerCount = hasGrpc(config) ? 2 : 1
     const maxUntrustedSockets = Math.min(
       config.maxUnauthenticatedConnections + fixedLimits.untrustedSockets,
       Math.ceil(maxSockets / 4 / listenerCount),
@@ -213,7 +168,7 @@ export class Gateway {
       options.log.audit(entry)
       this.observer.audited(entry)
     }
-    const audit = new AuditTrail({ audit: this.audited, topic: this.audit.topic }, nowMs)
+    const audit = new AuditTrail({ audit: this.audited, topic: this.audit.topic }, eventLoop.nowMs)
     this.connections = new Connections({
       limits: config,
       quotas: () => this.services.quotas,
@@ -223,12 +178,55 @@ export class Gateway {
       metrics: this.metrics,
       log: options.log,
       audit,
-      nowMs,
+      nowMs: eventLoop.nowMs,
     })
-    this.originPolicy = new OriginPolicy(config, isOpenToAll)
-    this.originPolicy.answerTo(options.tls?.names ?? [])
     const isKnown = (partitionId: number): boolean => options.cluster.image().partitionById(partitionId) !== undefined
-    this.router = new Router({
+    this.router = this.createRouter(options, isKnown)
+    const { metrics, gauges, router, oidc, connections } = this
+    const { health, observer } = createMonitors(options, {
+      memory,
+      metrics,
+      gauges,
+      router,
+      oidc,
+      sessions: connections.all,
+      services: () => this.services,
+      isStopping: () => this.isStopping,
+    })
+    this.health = health
+    this.observer = observer
+    this.filters = new Filters({
+      start: (listener) => options.startFilters(listener, this.router),
+      subscriptions: this.router.subscriptions,
+      metrics: this.metrics,
+      loop: eventLoop,
+      isKnown,
+    })
+    this.schemas = new SchemasProxy(options.startWorker, (message) => options.log.warn(message))
+    const context = (this.context = this.createContext(options, audit))
+    const services = (this.services = new FrontEndServices(context))
+    options.startForwarding?.(services)
+    const onEnd = (session: Session): void => this.onEnd(session)
+    this.listeners = new Listeners(options, {
+      context,
+      services,
+      connections,
+      health,
+      oidc,
+      maxUntrustedSockets,
+      onEnd,
+    })
+    // uWebSockets.js can't give a socket away.
+    if (options.passSocket === undefined || this.listeners.frontEnd !== 'ws' || !hasShardSockets(config)) return
+    const spareDescriptors = (): number => maxSockets / 2 - this.connectionCount
+    context.produceSockets = new ProduceSockets(services, options.passSocket, spareDescriptors)
+    context.produceSockets.tls = options.tls
+  }
+
+  private createRouter(options: GatewayOptions, isKnown: (partitionId: number) => boolean): Router {
+    const { config } = options
+    const { nowMs } = eventLoop
+    return new Router({
       loop: eventLoop,
       config,
       shards: options.shards,
@@ -241,64 +239,16 @@ export class Gateway {
       tracer: options.tracer,
       onTurn: (turnMs) => this.gauges.lookAtHeap(turnMs),
     })
-    const threads: ThreadMetrics[] = [
-      { owner: 'main', reader: new MetricsReader(memory) },
-      ...options.shards.map((shard, index) => ({
-        owner: 'shard' as const,
-        reader: new MetricsReader(shard.metrics),
-        shard: index,
-      })),
-    ]
-    this.health = new Health({
-      oidc: this.oidc,
-      config,
-      metrics: this.metrics,
-      gauges: this.gauges,
-      router: this.router,
-      sessions: this.connections.all,
-      threads,
-      frontEnds: options.otherFrontEnds ?? (() => []),
-      isStopping: () => this.isStopping,
-      worstGroups: (limit) => this.services.lags.worst(limit),
-      connectors: () => this.services.pipeline.connectors.scrape(),
-      queues: () => this.services.queueSampler.own(),
-      worstPartitions: (summary) => this.services.lags.worstPartitions(summary),
-    })
-    this.health.tlsExpiresAtMs = options.tls?.expiresAtMs
-    const { turns } = this.router
-    this.observer = new Observer({
-      cluster: options.cluster,
-      intervalMs: options.historyIntervalMs,
-      boards: options.shards.map(({ board }) => board),
-      reads: this.metrics.reads,
-      refusedWrites: this.metrics.refusedWrites,
-      refusedWriteCount: () => this.metrics.refusedWriteCount,
-      router: this.router,
-      questions: () => this.services.questions,
-      threads: () => [...threads, ...(options.otherFrontEnds?.() ?? [])],
-      proxies: this.router.proxies,
-      gauges: this.gauges,
-      turns,
-      sessions: this.connections.all,
-      publish: () => this.metrics.writer.publish(Number.POSITIVE_INFINITY),
-      problem: () => this.health.problem(),
-      warn: (message) => options.log.warn(message),
-    })
-    this.filters = new Filters({
-      start: (listener) => options.startFilters(listener, this.router),
-      subscriptions: this.router.subscriptions,
-      metrics: this.metrics,
-      loop: eventLoop,
-      isKnown,
-    })
-    this.schemas = new SchemasProxy(options.startWorker, (message) => options.log.warn(message))
-    this.context = {
+  }
+
+  private createContext(options: GatewayOptions, audit: AuditTrail): GatewayContext {
+    return {
       loop: eventLoop,
       codecs,
-      config,
+      config: options.config,
       cluster: options.cluster,
       authenticator: this.authenticator,
-      failures: this.failures,
+      failures: new AuthenticationFailures(this.metrics, options.log, options.firstFailureDelayMs),
       authorize: options.authorize ?? authorizeByRole,
       audit,
       loadRows: () => loadRows(this.services),
@@ -310,7 +260,7 @@ export class Gateway {
       filters: this.filters,
       localKeys: options.localKeys,
       metrics: this.metrics,
-      turns,
+      turns: this.router.turns,
       leaderPushes: options.cluster.leaders && new LeaderPushes(options.cluster, options.cluster.leaders),
       slowestSubscriptions: () =>
         slowSubscriptions({
@@ -321,73 +271,6 @@ export class Gateway {
       status: () => this.health.status(),
       isStopping: () => this.isStopping,
     }
-    this.services = new FrontEndServices(this.context)
-    options.startForwarding?.(this.services)
-    const sources: HttpSources = {
-      requests: new RequestTurns(turns),
-      account: this.services.accounts.strangers,
-      originPolicy: this.originPolicy,
-      oidc: this.oidc,
-      authenticator: this.authenticator,
-      failures: this.failures,
-      requireStatusRight: (requester) => this.services.admission.rights.enforce(requester, rowOf('ClusterStatus')),
-      notReady: () => this.health.notReady(),
-      notServing: () => this.health.notServing(),
-      damagedSegments: () => this.health.damagedSegments,
-      metrics: (viewer) => this.health.scrape(this.services.usageBoard.samples(viewer), viewer),
-      console: () => (config.console ? options.consoleFiles : undefined),
-    }
-    const apiOptions: HttpApiOptions = {
-      services: this.services,
-      authenticator: this.authenticator,
-      failures: this.failures,
-      connections: this.connections,
-      originRefusal: (host, origin, address) => {
-        const refusal = this.originPolicy.refusalOf(host, origin)
-        if (refusal !== undefined) this.connections.refused(refusal.reason, address, refusal.error.message)
-        return refusal?.error
-      },
-      warn: (message) => options.log.warn(message),
-    }
-    this.api = new LazyApi(apiOptions, turns)
-    const transportOptions: TransportOptions = {
-      host: config.host,
-      port: config.port,
-      maxPayloadBytes: config.maxFrameBytes + payloadSlackBytes,
-      // Sessions stop sending well below this limit, so uWS drops data only if a session has a bug.
-      maxBackpressureBytes: 2 * (config.maxSendBufferBytes + config.maxFrameBytes),
-      maxUnprovenBytes: fixedLimits.unauthenticatedBytes,
-      maxUntrustedSockets,
-      idleTimeoutMs: () => config.idleTimeoutMs,
-      tls: options.tls,
-      tlsFailed: (address, reason) =>
-        this.connections.logRefusal('TLS', address, `the TLS handshake failed: ${reason}`),
-      crowdedOut: (address, most) => {
-        const what = `${most} connections have not authenticated yet, most of them from this address`
-        this.connections.refused('connections', address, what)
-      },
-      holdsBack: (socket, serve) => this.context.produceSockets?.arrivals.holdsBack(socket, serve) ?? false,
-      upgrade: (request) => this.accept(request),
-      http: (exchange) => (isApiPath(exchange.path) ? this.api.serve(exchange) : serveEndpoint(exchange, sources)),
-    }
-    const isServing = (): boolean => this.health.notServing() === undefined
-    if (hasGrpc) this.grpcOptions = { api: apiOptions, sockets: transportOptions, tls: options.tls, turns, isServing }
-    const chosen =
-      options.makeTransport === undefined
-        ? chooseTransport(wantedFrontEnd(config), transportOptions, {
-            host: config.host,
-            hasTls: options.tls !== undefined,
-            hasTokens: options.tokens !== undefined,
-          })
-        : { transport: options.makeTransport(transportOptions), reason: 'it was given' }
-    this.transport = chosen.transport
-    this.frontEnd = chosen.transport.kind
-    this.frontEndReason = chosen.reason
-    // uWebSockets.js can't give a socket away.
-    if (options.passSocket === undefined || this.frontEnd !== 'ws' || !hasShardSockets(config)) return
-    const spareDescriptors = (): number => maxSockets / 2 - this.connectionCount
-    this.context.produceSockets = new ProduceSockets(this.services, options.passSocket, spareDescriptors)
-    this.context.produceSockets.tls = options.tls
   }
 
   get connectionCount(): number {
@@ -399,7 +282,7 @@ export class Gateway {
   }
 
   get port(): number {
-    return this.listeningPort
+    return this.listeners.port
   }
 
   /** Records the changed settings in the history. */
@@ -425,14 +308,14 @@ export class Gateway {
 
   /** Call it after the values of the shared configuration have changed. */
   reconfigure(): void {
-    this.originPolicy.reconfigure()
+    this.listeners.reconfigure()
     this.oidc.tick()
     this.router.reconfigure()
     this.context.produceSockets?.checkAll()
   }
 
   private async listen(): Promise<void> {
-    this.listeningPort = await this.transport.listen()
+    await this.listeners.listen()
     this.gauges.start()
     this.observer.start()
     this.router.start()
@@ -448,14 +331,6 @@ export class Gateway {
       this.services.usageBoard.tick(performance.now())
       this.onTick()
     }, sweepIntervalMs)
-  }
-
-  /** Resolves with gRPC's port, or undefined if it is off. Throws ADDRESS_IN_USE. */
-  async openGrpc(addressOf: GrpcOptions['addressOf']): Promise<number | undefined> {
-    if (this.grpcOptions === undefined) return undefined
-    const { GrpcListener } = await import('../grpc/grpc-listener.js')
-    this.grpc = new GrpcListener({ ...this.grpcOptions, addressOf })
-    return this.grpc.listen(this.config)
   }
 
   private endExpired(): void {
@@ -477,8 +352,7 @@ export class Gateway {
   beginStop(): void {
     this.isStopping = true
     this.context.produceSockets?.checkAll()
-    this.transport.stopListening()
-    this.grpc?.stopListening()
+    this.listeners.stopListening()
   }
 
   /** Sends the shards' remaining responses, then closes every connection with the reason. */
@@ -487,13 +361,11 @@ export class Gateway {
     this.router.kick()
     await pause(gonePollMs)
     for (const session of this.connections.all) session.fail(shuttingDown())
-    this.api.loaded?.close()
-    this.grpc?.api?.close()
+    this.listeners.endCalls()
     await pause(gonePollMs)
     clearInterval(this.sweep)
     this.context.produceSockets?.close()
-    this.grpc?.close()
-    await this.transport.close()
+    await this.listeners.close()
     this.audit.stop()
     this.router.stop()
     this.filters.close()
@@ -504,47 +376,13 @@ export class Gateway {
 
   // ---- connections
 
-  private accept(request: UpgradeRequest): Acceptance {
-    const verdict = this.originPolicy.admit(request)
-    if (!verdict.allowed) return this.refuse(verdict, request.remoteAddress)
-    const { protocol } = verdict
-    if (this.isStopping) return rejectConnection(protocol, shuttingDown())
-    const { remoteAddress, certificateName } = request
-    let principal: Principal
-    try {
-      principal = this.authenticator.atOpening(certificateName)
-    } catch (error) {
-      return rejectConnection(protocol, StreamBusError.from(error))
-    }
-    const origin: TunnelOrigin = {
-      upgrade: request,
-      backlog: this.tunnelBacklog,
-      serve: (exchange) => this.api.serve(exchange),
-      connectionId: ++this.connectionsOpened,
-      remoteAddress,
-      principal,
-      admit: (session: Session, principal: Principal) => this.connections.admit(session, principal),
-      onAuthenticated: (session: Session) => this.connections.authenticated(session),
-      onEnd: (session: Session) => this.onEnd(session),
-    }
-    return { protocol, open: (socket) => this.open(socket, protocol, origin) }
-  }
-
-  private open(socket: Socket, protocol: Subprotocol, origin: TunnelOrigin): SocketHandler {
-    const session = new sessionClasses[protocol](this.context, this.services, socket, origin)
-    this.metrics.opened(session.isJson)
-    this.connections.add(session)
-    session.start()
-    return session
-  }
-
   /**
    * uWebSockets.js buffers one frame per connection until it is complete, so that memory also limits unauthenticated
    * connections.
    */
   private maxUnauthenticated(): number {
-    const { maxUnauthenticatedConnections, maxFrameBytes } = this.config
-    if (this.frontEnd === 'ws') return maxUnauthenticatedConnections
+    const { maxUnauthenticatedConnections, maxFrameBytes } = this.context.config
+    if (this.listeners.frontEnd === 'ws') return maxUnauthenticatedConnections
     const fitting = Math.floor(fixedLimits.uwsUnauthenticatedBytes / maxFrameBytes)
     return Math.min(maxUnauthenticatedConnections, fitting)
   }
@@ -580,8 +418,7 @@ export class Gateway {
 
   /** Gives every connection and call its current rights, and ends those whose credential is gone. */
   reviewAccess(): void {
-    this.api.loaded?.reauthorize()
-    this.grpc?.api?.reauthorize()
+    this.listeners.reauthorize()
     for (const session of this.connections.all) {
       const principal = this.authenticator.again(session.principal)
       if (principal === undefined) session.credentialEnded()
@@ -591,17 +428,9 @@ export class Gateway {
 
   /** Applies to new connections only; open ones are unaffected. Throws INVALID_CERTIFICATE. */
   async replaceTls(material: TlsMaterial): Promise<void> {
-    await this.transport.replaceTls(material)
-    this.grpcOptions &&= { ...this.grpcOptions, tls: material }
-    this.grpc?.replaceTls(material)
+    await this.listeners.replaceTls(material)
     if (this.context.produceSockets) this.context.produceSockets.tls = material
     this.health.tlsExpiresAtMs = material.expiresAtMs
-    this.originPolicy.answerTo(material.names)
-  }
-
-  private refuse(verdict: Verdict & { readonly allowed: false }, address: string): Acceptance {
-    this.connections.refused(verdict.reason, address, verdict.error.message)
-    return rejectConnection(verdict.protocol, verdict.error, verdict.closeCode)
   }
 }
 

@@ -23,7 +23,8 @@ import type { ScrapedSample } from '#core/threads/metrics/prometheus.js'
 import type { ClusterMember } from '../cluster/cluster-member.js'
 import type { Log } from '../process/log-sink.js'
 import { archiveKeyOf } from '../security/archive-key.js'
-import type { FrontEndWorker, WorkerFleet } from './worker-fleet.js'
+import type { FrontEndWorker } from './front-end-workers.js'
+import type { WorkerFleet } from './worker-fleet.js'
 
 export interface ArchiveProxyOptions {
   readonly fleet: WorkerFleet
@@ -184,7 +185,7 @@ export class ArchiveProxy {
         calls.failAll(error)
         reject(error)
       }
-      const worker = fleet.startFrontEnd('archive', rings, (channel) => ({ ...channel, ...settings }), {
+      const worker = fleet.frontEnds.start('archive', rings, (channel) => ({ ...channel, ...settings }), {
         received,
         ended,
       })

@@ -12,14 +12,14 @@ import {
   type FilterSettings,
   type FromFilter,
 } from '#core/frontend/workers/filter-messages.js'
-import type { WorkerFleet } from './worker-fleet.js'
+import type { FrontEndWorkers } from './front-end-workers.js'
 
 /** The filter worker only fetches: its requests are small, and the replies only say where the records are. */
 const rings = { requestBytes: 64 * 1024, replyBytes: 1024 * 1024 }
 
 /** `dataFolder` is absolute. */
 export function startFilterWorker(
-  fleet: WorkerFleet,
+  frontEnds: FrontEndWorkers,
   { maxInFlightBytes, clusterPeers }: BrokerConfig,
   dataFolder: string,
   listener: FilterListener,
@@ -34,7 +34,7 @@ export function startFilterWorker(
     fetches.close()
     listener.ended()
   }
-  const worker = fleet.startFrontEnd(
+  const worker = frontEnds.start(
     'filter',
     rings,
     ({ doorbell, shards, reader, metrics }): FilterSettings => ({

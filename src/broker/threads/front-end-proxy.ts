@@ -29,14 +29,14 @@ import type { TlsMaterial } from '../gateway/transport.js'
 import { secureContextOf } from '../gateway/ws-server.js'
 import type { Log } from '../process/log-sink.js'
 import type { Security } from '../security/security.js'
-import type { FrontEndChannel, FrontEndRings, FrontEndWorker, WorkerFleet } from './worker-fleet.js'
+import type { FrontEndChannel, FrontEndRings, FrontEndWorker, FrontEndWorkers } from './front-end-workers.js'
 import type { TracingProxy } from './tracing-proxy.js'
 import { Accounts } from '#core/frontend/fair/accounts.js'
 
 /** What the broker gives to the proxy of each front end. */
 export interface FrontEndHost {
   readonly broker: ClusterAccess & { readonly config: BrokerConfig; readonly dataFolder: string }
-  readonly fleet: WorkerFleet
+  readonly workers: FrontEndWorkers
   readonly gateway: Gateway
   readonly security: Security
   /** Undefined for a standalone broker. */
@@ -160,7 +160,7 @@ export abstract class FrontEndProxy<Listening = unknown> {
     const settingsOf = (channel: FrontEndChannel) => this.settingsOf(this.commonSettingsOf(channel))
     return new Promise((resolve, reject) => {
       this.starting = { resolve, reject }
-      this.worker = this.host.fleet.startFrontEnd(this.options.file, this.rings(), settingsOf, {
+      this.worker = this.host.workers.start(this.options.file, this.rings(), settingsOf, {
         received: (message: FromFrontEnd<Listening>) => this.receive(message),
         ended: () => this.ended(),
       })

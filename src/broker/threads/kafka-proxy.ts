@@ -10,7 +10,7 @@ import type { FrontEndSettings } from '#core/frontend/workers/front-end-messages
 import type { KafkaClusterView, KafkaListening, KafkaPorts } from '#core/frontend/workers/kafka-messages.js'
 import type { KafkaView } from '../cluster/kafka-view.js'
 import { type FrontEndHost, FrontEndProxy } from './front-end-proxy.js'
-import type { FrontEndRings } from './worker-fleet.js'
+import type { FrontEndRings } from './front-end-workers.js'
 
 export class KafkaProxy extends FrontEndProxy<KafkaListening> {
   /** Where clients are sent, as HOST:PORT. The external address comes second. */

@@ -15,10 +15,10 @@ import { type KeyTarget, noIndex, type OnKeyAnswer } from '#core/frontend/keys/k
 import type { FromKeys, IndexedPartition, KeysSettings, ToKeys } from '#core/frontend/workers/key-messages.js'
 import { accessOf } from '#core/cluster/metadata/archive-image.js'
 import type { MetadataImage, PartitionPlace, TopicImage } from '#core/cluster/metadata/metadata-image.js'
-import type { FrontEndWorker, WorkerFleet } from './worker-fleet.js'
+import type { FrontEndWorker, FrontEndWorkers } from './front-end-workers.js'
 
 export interface KeysProxyOptions {
-  readonly fleet: Pick<WorkerFleet, 'startFrontEnd'>
+  readonly frontEnds: Pick<FrontEndWorkers, 'start'>
   readonly holder: Holder
   /** Absolute. */
   readonly dataFolder: string
@@ -154,7 +154,7 @@ export class KeysProxy implements KeyTarget {
 
   private post(message: ToKeys): void {
     const dataFolderBytes = Buffer.byteLength(this.options.dataFolder)
-    this.worker ??= this.options.fleet.startFrontEnd(
+    this.worker ??= this.options.frontEnds.start(
       'keys',
       rings,
       (channel): KeysSettings => ({

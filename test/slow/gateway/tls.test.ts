@@ -121,7 +121,7 @@ for (const frontEnd of frontEnds) {
     if (frontEnd === 'ws') {
       it('does not count a connection that has authenticated among the untrusted sockets', async () => {
         const client = await greeted(fixture, { ca: ca.cert })
-        const { transport } = fixture.gateway as unknown as { transport: { unauthenticated: { count: number } } }
+        const transport: any = fixture.gateway.listeners['transport']
         expect(transport.unauthenticated.count).to.equal(0)
         expect((await client.ask('Ping')).error).to.equal(undefined)
       })
@@ -220,8 +220,8 @@ describe('client certificates', () => {
 
   it('run on ws, and say why', async () => {
     const { gateway } = await open({ frontEnd: 'auto' })
-    expect(gateway.frontEnd).to.equal('ws')
-    expect(gateway.frontEndReason).to.contain('tlsClientCaFile is set')
+    expect(gateway.listeners.frontEnd).to.equal('ws')
+    expect(gateway.listeners.frontEndReason).to.contain('tlsClientCaFile is set')
   })
 
   it('are refused on uws by name', async () => {

@@ -15,7 +15,7 @@ describe('the limits of gRPC', () => {
   let topic: string
   let fixture: KafkaFixture
   useBroker((...given) => ([grpc, topic, fixture] = given))
-  const openCalls = (): any[] => [...fixture.broker['gateway']!['grpc']!.api!['calls']]
+  const openCalls = (): any[] => [...fixture.broker.parts.gateway!.listeners['grpc']!.api!['calls']]
   afterEach(() => until('all calls are released', () => openCalls().length === 0))
 
   it('refuses oversized and malformed messages, and ends only their call', async () => {
@@ -83,7 +83,7 @@ describe('the limits of gRPC', () => {
     const call = grpc.open('Subscribe', { topic, untilEnd: true })
     call.stream.pause()
     const { receiver } = await until(() => openCalls().find((one) => one.isFull && !one.hasSpace()))
-    const { bodies } = fixture.broker['gateway']!['grpc']!.api!
+    const { bodies } = fixture.broker.parts.gateway!.listeners['grpc']!.api!
     for (let count = 0; count < 2; count++) receiver.review()
     expect(bodies['heldBytes']).to.be.above(1_200_000)
     call.stream.resume()
@@ -116,7 +116,7 @@ describe('the limits of gRPC', () => {
     const grpcPort = Number(fixture.broker.grpcAddress.split(':')[1])
     const error = await KafkaFixture.start({ kafkaPort: -1, grpcPort }).catch((thrown) => thrown)
     expect(error.message).to.contain(`grpcPort is ${grpcPort}`)
-    const own = fixture.broker['gateway']!['grpc']!
+    const own = fixture.broker.parts.gateway!.listeners['grpc']!
     const second = new (own.constructor as any)(own['options'])
     expect(await second.listen({ host: '127.0.0.1', port: grpcPort - 1000, grpcPort: -1, grpcPortOffset: 1000 }))
       .to.be.above(0)

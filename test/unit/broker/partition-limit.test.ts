@@ -82,7 +82,7 @@ describe('the partition limit', () => {
       const admin = client.admin()
       await admin.createTopic({ name: 'orders', partitions: 1 })
       // The lowest limit that can be configured takes seconds to reach.
-      Object.assign(broker['changes']!, { partitionLimit: new PartitionLimit(16 * KiB, 1, () => imageWith(1)) })
+      Object.assign(broker.parts.changes!, { partitionLimit: new PartitionLimit(16 * KiB, 1, () => imageWith(1)) })
       const refused = await admin.createTopic({ name: 'more', partitions: 1 }).catch((error: unknown) => error)
       expect(refused).to.include({ name: 'TOO_MANY_PARTITIONS' })
       expect(await admin.resetOffsets('shop', 'earliest', { topic: 'orders' })).to.have.lengthOf(1)

@@ -261,8 +261,8 @@ describe('frontEnd: auto', () => {
 
   it('is what a gateway starts with', async () => {
     const fixture = await GatewayFixture.open({ tokens: table })
-    expect(fixture.gateway.frontEnd).to.equal('ws')
-    expect(fixture.gateway.frontEndReason).to.equal('clients need a token')
+    expect(fixture.gateway.listeners.frontEnd).to.equal('ws')
+    expect(fixture.gateway.listeners.frontEndReason).to.equal('clients need a token')
     await fixture.close()
   })
 })

@@ -73,7 +73,7 @@ describe('a connection over gRPC', () => {
     const client = await connect(fixture.broker.url)
     try {
       expect((await client.admin().describeGroup(topic)).members[0]).to.include({ clientName: 'till 7' })
-      const [served] = fixture.broker['gateway']!['grpc']!.api!['calls']
+      const [served] = fixture.broker.parts.gateway!.listeners['grpc']!.api!['calls']
       expect(served!.listed(0)).to.include({ clientName: 'till 7' })
     } finally {
       await client.close()

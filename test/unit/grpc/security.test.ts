@@ -85,7 +85,7 @@ describe('the security of gRPC', () => {
     const files = { tokensFile: `${folder}/tokens`, tlsCertificateFile: `${folder}/cert`, tlsKeyFile: `${folder}/key` }
     fixture = await KafkaFixture.start({ kafkaPort: 0, grpcPort: 0, ...files })
     // Otherwise each refusal would be delayed twice as long as the one before.
-    fixture.broker['gateway']!['failures'].add = () => 0
+    fixture.broker.parts.gateway!['context'].failures.add = () => 0
     grpc = new GrpcClient(fixture.broker.grpcAddress, tls)
     for (const one of ['own', 'secret']) {
       await as(admin.token).ask('CreateTopic', { name: one })

@@ -15,10 +15,10 @@ describe('the proxy of the keys worker', () => {
     const topic = { topicId: 'a'.repeat(32), name: 't', configs: { 'key.index': 'latest' }, partitions }
     image.apply({ previousVersion: 0, version: 1, topic })
     const nothing = (): void => undefined
-    const fleet = { startFrontEnd: () => ({ post: nothing, close: nothing, kill: nothing }) }
+    const frontEnds = { start: () => ({ post: nothing, close: nothing, kill: nothing }) }
     const holder = { brokerId: 0, storageId: '' }
     const config = { journalMemoryBytes: 0 }
-    const proxy = new KeysProxy({ fleet, holder, config, dataFolder: '/data', image: () => image, warn: nothing })
+    const proxy = new KeysProxy({ frontEnds, holder, config, dataFolder: '/data', image: () => image, warn: nothing })
     const refusals: string[] = []
     const { keyRequestBytes } = fixedLimits
     for (const sizeBytes of [2 * keyRequestBytes, ...Array<number>(33).fill(keyRequestBytes), 100]) {
