@@ -9,6 +9,7 @@
  *   directly:            the dialler sends `resume`, and the other side answers `resume`
  */
 import { peerLimits } from '#core/base/config/peer-limits.js'
+import { assert } from '#core/base/errors/assert.js'
 import type { FromPeerWorker } from '#core/threads/mailbox/peer-messages.js'
 import { visibleInLine } from '#core/base/text/safe-text.js'
 import type { Connection } from './connection.js'
@@ -62,6 +63,8 @@ export class ChannelRelay {
   received(connection: Connection, kind: number, body: Buffer): void {
     const channel = this.byConnection.get(connection)
     if (channel === undefined) return connection.close('MALFORMED')
+    // Packets keep their order only because a channel reads one connection at a time.
+    assert(channel.connection === connection, 'a channel reads two connections')
     if (kind === Kind.move) return this.takeMove(channel)
     if (kind === Kind.resume) return this.takeResume(channel, objectIn(body).id)
     // Until the other side resumes, its packets on this connection belong to the closed channel.
@@ -132,7 +135,8 @@ export class ChannelRelay {
     const channel = this.byConnection.get(connection)
     if (channel === undefined) return
     this.byConnection.delete(connection)
-    this.channels.delete(channel.number)
+    const wasOpen = this.channels.delete(channel.number)
+    assert(wasOpen, 'a channel closes twice')
     this.say({ kind: 'channelClosed', channel: channel.number })
   }
 }

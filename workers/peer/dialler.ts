@@ -3,6 +3,7 @@
  * Runs on: peer worker. Touches: timers, the resolver, its connections.
  */
 import { isIP } from 'node:net'
+import { assert } from '#core/base/errors/assert.js'
 import type { LinkFault } from '#core/cluster/reports/peers.js'
 import { DialPlan, recheckMs } from '#core/cluster/links/dial-plan.js'
 import type { Connection } from './connection.js'
@@ -109,6 +110,8 @@ export class Dialler {
   }
 
   private connect(endpoint: Endpoint, lane: number): void {
+    // Only the connection in the map is redialled when it closes.
+    assert(!this.connections.has(lane), 'a lane is dialled twice')
     let wasAdmitted = false
     const connection = this.host.connect(endpoint, lane, (other) => {
       wasAdmitted = true

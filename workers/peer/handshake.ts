@@ -12,6 +12,7 @@
 import { createHash, createHmac, randomBytes, timingSafeEqual } from 'node:crypto'
 import type { TLSSocket } from 'node:tls'
 import { peerLimits } from '#core/base/config/peer-limits.js'
+import { assert } from '#core/base/errors/assert.js'
 import type { PeerIdentity, Refusal, RefusalCause } from '#core/threads/mailbox/peer-messages.js'
 import type { Connection, Prover } from './connection.js'
 import { isRefusal } from './refusal-frames.js'
@@ -140,6 +141,7 @@ export class Handshake {
   }
 
   private countWelcome(): void {
+    assert(this.connection.prover !== undefined, 'a broker is welcomed without a proof of the secret')
     if (--this.missingWelcomes > 0) return
     clearTimeout(this.timer)
     this.connection.admit(createHash('sha256').update(this.transcript[0]!).digest().readUIntLE(0, 6))

@@ -3,6 +3,7 @@
  * accounts for their memory.
  * Runs on: shard workers. Touches: the budget that the shard's coordinators of transactions share.
  */
+import { assert } from '#core/base/errors/assert.js'
 import type { MachineRecord, WalkedSlice } from '../common/machine.js'
 import { type IdleId, IdleIds } from './idle-ids.js'
 import { refusals } from './refusals.js'
@@ -103,6 +104,8 @@ export class TransactionStore {
   }
 
   private expireOne(transaction: Transaction): number {
+    // Without its markers, its partitions would hold back committed reads for ever.
+    assert(!transaction.isUnfinished, 'an unfinished transaction expires')
     this.delete(transaction.id)
     this.records.push({ key: transaction.key, value: null })
     return transaction.heapBytes

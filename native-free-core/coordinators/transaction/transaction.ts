@@ -9,6 +9,7 @@
 import { ByteReader } from '#core/base/bytes/byte-reader.js'
 import type { MachineRecord } from '../common/machine.js'
 import { choice, encode, i16, i32, i64, list, struct, text, type ValueOf } from '../common/shapes.js'
+import { assert } from '#core/base/errors/assert.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { nextSerial } from '#core/storage/transactions/marker.js'
 import { type PendingMarkers, type TransactionDescription, transactionStates } from './messages.js'
@@ -105,6 +106,8 @@ export class Transaction {
   }
 
   begin(nowMs: number): void {
+    // A partition tells a producer's transactions apart by their markers.
+    assert(!this.isUnfinished, 'a transaction begins before the last one is over')
     this.state = 'open'
     this.serial = nextSerial(this.serial)
     this.previous = nobody
@@ -119,6 +122,8 @@ export class Transaction {
 
   /** The markers get the present epoch. Without partitions, the transaction is over at once. */
   decide(isCommit: boolean): void {
+    // Some partitions may already have the markers of the first decision.
+    assert(!this.isEnding, 'a transaction is decided twice')
     this.state = isCommit ? 'committing' : 'aborting'
     this.marker = this.producer
     this.marked([])
@@ -130,6 +135,7 @@ export class Transaction {
   }
 
   get pendingMarkers(): PendingMarkers {
+    assert(this.isEnding, 'markers are handed out without a decision')
     const { id, marker, serial, isCommit } = this
     return { id, ...marker, serial, isCommit, partitionIds: [...this.partitionIds] }
   }

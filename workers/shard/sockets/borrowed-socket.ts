@@ -5,6 +5,7 @@
  */
 import { Socket, type SocketConstructorOpts } from 'node:net'
 import { borrowedInFlightBytes } from '#core/base/config/buffer-sizes.js'
+import { assert } from '#core/base/errors/assert.js'
 import type { Account } from '#core/frontend/fair/account.js'
 import { receiveMsPerByte } from '#core/frontend/fair/thread-gate.js'
 import type { ProducedBatch, ProduceOutcome } from '#core/frontend/shards/produce-target.js'
@@ -195,6 +196,8 @@ export class BorrowedSocket extends SentBatches implements ShardSocket, Response
   private endIfDone(): void {
     const { socket } = this
     if (this.count > 0 || this.isFlushDue || (!socket.destroyed && socket.writableLength > 0)) return
+    // The lender reads on from here, so every batch that has started must have its outcome.
+    assert(this.phase === 'returning' && this.sizeBytes === 0, 'a socket goes back while it is in use')
     const rest: LoanRest = {
       unsent: this.responses.map(({ version, frame, refused }) => ({ version, frame, refused })),
       refusedStarts: this.refusedStarts,

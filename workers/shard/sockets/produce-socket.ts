@@ -7,6 +7,7 @@
  */
 import { Socket } from 'node:net'
 import { borrowedInFlightBytes } from '#core/base/config/buffer-sizes.js'
+import { assert } from '#core/base/errors/assert.js'
 import { readIntoSharedBuffer } from '#core/frontend/connections/socket-reads.js'
 import type { Account } from '#core/frontend/fair/account.js'
 import { receiveMsPerByte } from '#core/frontend/fair/thread-gate.js'
@@ -132,6 +133,7 @@ export class ProduceSocket implements ShardSocket, ProduceOwner {
 
   produced({ token, code, baseOffset, logStartOffset, batchBytes, startedMs }: ProduceOutcome): void {
     const { host, answers } = this
+    assert(this.inFlightCount > 0, 'a socket gets an outcome with nothing in flight')
     this.inFlightCount--
     this.inFlightBytes -= batchBytes
     host.inFlightBytes -= batchBytes
@@ -189,6 +191,7 @@ export class ProduceSocket implements ShardSocket, ProduceOwner {
     this.socket.destroy()
     this.reader.clear()
     if (this.inFlightCount > 0 || this.isFlushDue) return
+    assert(this.inFlightBytes === 0, 'a socket ends with bytes in flight')
     this.phase = 'ended'
     this.board.report(this.usage, 0, 0)
     this.host.ended(this, { kind: 'produceSocketEnded', id: this.id, exit: this.exit })

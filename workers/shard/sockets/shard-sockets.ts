@@ -5,6 +5,7 @@
  */
 import { closeSync } from 'node:fs'
 import { BlockPool } from '#core/base/bytes/block-pool.js'
+import { assert } from '#core/base/errors/assert.js'
 import type { Account } from '#core/frontend/fair/account.js'
 import { Accounts } from '#core/frontend/fair/accounts.js'
 import { ThreadGate } from '#core/frontend/fair/thread-gate.js'
@@ -185,7 +186,10 @@ export class ShardSockets {
   }
 
   ended(socket: ShardSocket, end: FromShard): void {
-    this.sockets.delete(socket)
+    const wasOpen = this.sockets.delete(socket)
+    assert(wasOpen, 'a socket ends twice')
+    // Bytes that stayed counted would throttle all later sockets.
+    assert(!this.isEmpty || this.inFlightBytes === 0, 'bytes are in flight without a socket')
     this.lastEnded.set(end.kind, socket)
     this.wake()
     this.publish()

@@ -2,6 +2,7 @@
  * The record batches of one Kafka connection that wait for their outcomes, and who gets each.
  * Runs on: Kafka worker, shards. Touches: nothing; a subclass passes the batches on.
  */
+import { assert } from '#core/base/errors/assert.js'
 import type { Account } from '#core/frontend/fair/account.js'
 import type { ProducedBatch, ProduceOutcome, ProduceOwner } from '#core/frontend/shards/produce-target.js'
 import { anySequenceAcks } from '#core/threads/mailbox/shard-frames.js'
@@ -65,12 +66,13 @@ export abstract class SentBatches implements ProduceOwner {
   produced(outcome: ProduceOutcome): void {
     const slot = this.slots[outcome.token]!
     const { receiver, index, start } = slot
+    assert(receiver !== undefined, 'a batch gets two outcomes')
     slot.receiver = slot.start = undefined
     this.freeTokens.push(outcome.token)
     if (this.slots.length > keptSlots && this.count === 0) this.slots.length = this.freeTokens.length = 0
     if (start !== undefined && outcome.code === 0) this.starts.end(start)
     else if (start !== undefined) this.startRefused(start, outcome.code)
     this.sizeBytes -= outcome.batchBytes
-    receiver!.receive(index, outcome)
+    receiver.receive(index, outcome)
   }
 }
