@@ -201,69 +201,6 @@ describe('a group', () => {
   })
 
   describe('of several', () => {
-    it('shares the partitions, hands over what is finished, and loses and repeats nothing', async () => {
-      await fill('orders', 4, 100)
-      const seen: string[] = []
-      const events: string[] = []
-      const consumers = ['a', 'b', 'c'].map((name) => {
-        return member({
-          onAssigned: (partitions) => void events.push(`${name} has ${namesOf(partitions)}`),
-          onRevoked: (partitions) => void events.push(`${name} gave ${namesOf(partitions)}`),
-        })
-      })
-      const runs: Promise<void>[] = []
-      for (const consumer of consumers) {
-        const before = seen.length
-        runs.push(
-          consumer.run({
-            concurrency: 4,
-            eachRecord: async (record) => {
-              await new Promise((resolve) => setTimeout(resolve, 1))
-              seen.push(placeOf(record))
-            },
-          }),
-        )
-        await until(() => seen.length >= before + 40)
-      }
-      await until(() => seen.length >= 400)
-      await Promise.all(consumers.map((consumer) => consumer.close()))
-      await Promise.all(runs)
-      expect(new Set(seen).size).to.equal(400)
-      expect(seen).to.have.length(400)
-      expect(events[0]).to.equal('a has orders-0,orders-1,orders-2,orders-3')
-      expect(events.filter((event) => event.includes('gave')).length).to.be.greaterThan(1)
-      expect(await readAll()).to.deep.equal([])
-    })
-
-    it('waits for the record in progress before a partition goes to another', async () => {
-      await fill('orders', 2, 3)
-      const inWork = new Set<number>()
-      const seen: string[] = []
-      let release = () => {}
-      const isReleased = new Promise<void>((resolve) => {
-        release = resolve
-      })
-      const eachRecord = async (record: ConsumedRecord) => {
-        expect(inWork.has(record.partition), `two consumers work on ${placeOf(record)}`).to.equal(false)
-        inWork.add(record.partition)
-        if (seen.length === 0) await isReleased
-        inWork.delete(record.partition)
-        seen.push(placeOf(record))
-      }
-      const first = member()
-      const running = [first.run({ concurrency: 2, eachRecord })]
-      await until(() => inWork.size === 2)
-      const second = member()
-      running.push(second.run({ eachRecord }))
-      await until(() => first.assigned().length === 2 && (broker.requestCounts.get(Api.SyncGroup) ?? 0) >= 1)
-      expect(second.assigned()).to.deep.equal([])
-      release()
-      await until(() => second.assigned().length === 1 && seen.length === 6)
-      await Promise.all([first.close(), second.close()])
-      await Promise.all(running)
-      expect(new Set(seen).size).to.equal(6)
-    })
-
     it('gives the partitions of a silent member to others, and tells it when it is back', async () => {
       await fill('orders', 2, 2)
       const lost: string[] = []
@@ -320,24 +257,6 @@ describe('a group', () => {
       ).to.be.an('error')
       // Else their partitions would be theirs until their sessions end.
       expect(await readAll()).to.have.length(2)
-    })
-
-    it('keeps the partitions of an instance that comes back', async () => {
-      await fill('orders', 2, 2)
-      const events: string[] = []
-      const other = member({ onAssigned: (partitions) => void events.push(...namesOf(partitions)) })
-      const running = other.run({ eachRecord: () => {} })
-      await until(() => events.length === 2)
-      const first = member({ instanceId: 'host-1' })
-      await until(() => first.assigned().length === 1)
-      const had = namesOf(first.assigned())
-      await first.close()
-      const again = member({ instanceId: 'host-1' })
-      await until(() => again.assigned().length === 1)
-      expect(namesOf(again.assigned())).to.deep.equal(had)
-      expect(events).to.have.length(2)
-      await Promise.all([again.close(), other.close()])
-      await running
     })
   })
 

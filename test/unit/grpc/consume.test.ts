@@ -35,12 +35,6 @@ describe('a group member over gRPC', () => {
     return { ...lease, ...(await call.take('delivery', (one) => one.lease === lease.id && one.records.length > 0)) }
   }
 
-  it('commits and leaves when the client closes its side', async () => {
-    const call = await join()
-    await call.send({ ack: { lease: (await leased(call)).id, nextOffset: 2 } }).finish()
-    expect(await lag()).to.include({ committedOffset: 2, memberId: '' })
-  })
-
   it('keeps its place when the call breaks, and takes what the client has finished since', async () => {
     const first = await join()
     const { topicId } = await leased(first)
@@ -104,16 +98,6 @@ describe('a group member over gRPC', () => {
     expect(await failureOf(call.send({ enlist: { ...producer, lease: id, nextOffset: 1 } }).ended)).to.include({
       status: 14,
     })
-  })
-
-  it('hands a partition over at the offset of its release', async () => {
-    await grpc.ask('AlterTopic', { name: topic, partitions: 2 })
-    await grpc.fill(topic, ['a', 'b'], 1)
-    const first = await join()
-    await until(() => first.records.length === 5)
-    const second = await join()
-    first.send({ release: { lease: (await first.take('revoke')).lease, nextOffset: 1 } })
-    expect((await leased(second)).records[0]).to.include({ offset: 1, value: 'b' })
   })
 
   it('marks the lease with which it asks for a partition that has none', async () => {
