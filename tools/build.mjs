@@ -286,7 +286,8 @@ const sharedNames = [
   'withSendSpan skipHeaders runOpen serverCount failInDoubt shareSpares commitAhead renewDuring alsoRead timedOut',
   'usedAtMs allFates whenDone dataAtMs endsAtMs corruptEnd earlyError reserveU32 getWith setSilent',
   'directUrl spareUrls isAdded longestMs pieceOf startHeartbeats storeSome checkOptions deliveryCount idleProducers',
-  'isWanted messageCount onStopSignal',
+  'isWanted messageCount onStopSignal subscribeAll lookAgain resolving isStarted failHeld isUnknown finishAtEnd',
+  'wakeReady adoptIfGrown expireHeld addNamed memoryBytes partsOf activate partitionOf addUser watchers offsetOf',
   'subscription memberEpoch isSecure checkCallOptions rebalanceTimeoutMs',
 ].flatMap((line) => line.split(' '))
 const shortNames = {

@@ -1,5 +1,5 @@
 /**
- * A consumer's input: one subscription per partition, renewed when it ends, and the queues of received batches.
+ * A consumer's input: its partitions, and the queues of the batches that they have received.
  * Runs on: main thread of clients, browsers. Touches: the connection, its queues.
  *
  * `take` returns batches from the partitions in rotation, one batch per partition at a time. A partition's next batch
@@ -12,40 +12,25 @@
  *
  * Either the program names the topics, or a driver, such as a consumer group, adds and releases partitions.
  */
-import type { ByteWriter } from '#core/base/bytes/byte-writer.js'
 import {
   type DeliveredBatch,
   earliestOffset,
   latestOffset,
-  outOfRangeError,
   ReaderHistory,
   Subscription,
 } from '#core/client/subscription.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
-import {
-  Api,
-  type DeliveryPush,
-  type ListOffsetsResponse,
-  readReaderState,
-  readSubscribeResponse,
-  readUnsubscribeResponse,
-  type SubscribeResponse,
-  type SubscriptionEndPush,
-  type TopicInfo,
-  writeCreditRequest,
-  writeReaderState,
-  writeSubscribeRequest,
-  writeUnsubscribeRequest,
-} from '#core/wire/protocol/codecs.generated.js'
-import { readerStateProtocolVersion } from '#core/wire/protocol/protocol-version.js'
+import type { DeliveryPush, ListOffsetsResponse, TopicInfo } from '#core/wire/protocol/codecs.generated.js'
 import type { OnUnreadable } from './batch-reader.js'
 import { withCallerStack } from './caller-stack.js'
 import type { Connection, ConnectionUser } from './connection.js'
 import { type BatchTools, ConsumedBatch } from './consumed-batch.js'
+import { FeedSubscriptions } from './feed-subscriptions.js'
+import { FeedTopics } from './feed-topics.js'
 import { loadPart } from './load-part.js'
 import type { CallTimes } from './processing/call-times.js'
 import { compactedOffsetOf, type OffsetLookUp, type StartPoint, startOffsets } from './start-point.js'
-import { listOffsetsCall, type Topics, type TopicWatcher, unknownPartition } from './topics.js'
+import { listOffsetsCall, type Topics } from './topics.js'
 
 export interface FeedOptions {
   /** Empty if a driver chooses the partitions. */
@@ -173,22 +158,22 @@ export class ConsumerFeed {
   /** Whether the feed ends once all its partitions have. False while a driver may add more. */
   private mayEnd = false
   driver: FeedDriver | undefined
+  /** Whether the first partitions are known. */
+  isStarted = false
+  private readonly topics: FeedTopics
+  private readonly subscriptions: FeedSubscriptions
   private readonly connection: Connection
-  private readonly topics: Topics
   private readonly options: FeedOptions
   private readonly batchTools: BatchTools
-  private readonly user: ConnectionUser & TopicWatcher
+  private readonly user: ConnectionUser
   private readonly onEnd: () => void
   private turn: FeedPart[] = []
   private waiter: Waiter | undefined
   private error: unknown
-  private isStarted = false
   /** Whether the feed has stopped handing out batches. */
   private isOver = false
   private beforeStart: (() => void)[] = []
-  private readonly askedAgain = new Set<string>()
   private isHeld = false
-  private hasWarnedOfLimit = false
   /** No batch is handed out while a page loads the decompressor for one of them. */
   private unpackerLoading: Promise<unknown> | undefined
 
@@ -201,18 +186,17 @@ export class ConsumerFeed {
     drive?: (feed: ConsumerFeed) => Promise<void>,
   ) {
     this.connection = connection
-    this.topics = topics
+    this.subscriptions = new FeedSubscriptions(this, connection, options, (topic) => this.topics.lookAgain(topic))
+    this.topics = new FeedTopics(this, topics, options, () => this.subscriptions.subscribeAll())
     this.options = options
     const { platform, decompress } = connection
     this.batchTools = { platform, decompress, onError: options.onError }
     this.onEnd = onEnd
     this.user = {
-      ready: (isOtherCluster) => this.reconnected(isOtherCluster),
+      ready: (isOtherCluster) => (isOtherCluster ? this.topics.clusterChanged() : this.subscriptions.subscribeAll()),
       refused: (error) => this.fail(error),
-      lost: () => this.lost(),
-      tick: () => this.subscribeAll(),
-      topicNames: () => options.topics,
-      topicFound: (info) => this.addNewPartitions(info),
+      lost: () => this.subscriptions.lost(),
+      tick: () => this.subscriptions.subscribeAll(),
     }
     connection.addUser(this.user)
     this.started = this.start(drive)
@@ -222,49 +206,12 @@ export class ConsumerFeed {
   // Starting.
 
   private async start(drive: ((feed: ConsumerFeed) => Promise<void>) | undefined): Promise<void> {
-    if (drive === undefined) await this.addTopics()
+    if (drive === undefined) await this.topics.addNamed()
     else await drive(this)
     if (this.isClosed) return
     this.isStarted = true
     for (const action of this.beforeStart) action()
-    this.subscribeAll()
-  }
-
-  private async addTopics(): Promise<void> {
-    const { topics, partitions, from } = this.options
-    // Refresh, because the cached metadata may describe a topic that has since been deleted and recreated.
-    const infos = await Promise.all(topics.map((topic) => this.topics.refresh(topic)))
-    const places = infos.flatMap((info) => {
-      return (partitions ?? info.partitions.map((one) => one.partition)).map((partition) => {
-        const found = info.partitions[partition]
-        if (found === undefined) throw unknownPartition(info, partition)
-        return { info, partition, partitionId: found.partitionId }
-      })
-    })
-    // A start point may name partitions of one topic by number.
-    const numbered = new Map(places.map((place) => [infos.length > 1 ? place.partitionId : place.partition, place]))
-    const lookUp: OffsetLookUp = (number, timestampMs) => this.lookUp(numbered.get(number)!.partitionId, timestampMs)
-    const offsets = await startOffsets(
-      from,
-      [...numbered.keys()],
-      lookUp,
-      infos.length > 1 ? undefined : infos[0]?.topicId,
-    )
-    this.mayEnd = true
-    this.add(Array.from(numbered, ([number, place]) => ({ ...place, startOffset: offsets.get(number)! })))
-    if (partitions === undefined && !this.options.untilEnd && !this.isClosed) this.topics.watchers.add(this.user)
-  }
-
-  /**
-   * An added partition is read from the start, since all its records are new. A fully paused topic gets its new
-   * partitions after it is resumed.
-   */
-  private addNewPartitions(info: TopicInfo): void {
-    const parts = this.parts.filter(({ topicId }) => topicId === info.topicId)
-    const added = info.partitions.slice(parts.length)
-    if (added.length === 0 || parts.every(({ isPaused }) => isPaused)) return
-    const places = added.map(({ partition }) => ({ info, partition, startOffset: earliestOffset }))
-    for (const part of this.add(places)) part.isAdded = true
+    this.subscriptions.subscribeAll()
   }
 
   /** Adds partitions to read. */
@@ -272,7 +219,7 @@ export class ConsumerFeed {
     if (this.isClosed) return []
     const added = places.map((place) => this.newPart(place))
     this.parts = [...this.parts, ...added]
-    this.subscribeAll()
+    this.subscriptions.subscribeAll()
     return added
   }
 
@@ -284,7 +231,7 @@ export class ConsumerFeed {
     const isFree = new Promise<void>((resolve) => {
       part.freed = resolve
     })
-    this.end(part.subscription)
+    this.subscriptions.end(part.subscription)
     part.queue = []
     interrupt(part)
     this.freeIfDone(part)
@@ -352,100 +299,16 @@ export class ConsumerFeed {
       ahead: new Set(),
       ...flags,
     }
-    part.subscription = this.newSubscription(part, startOffset)
+    part.subscription = this.subscriptions.create(part, startOffset)
     part.subscription.compactedOffset = this.driver?.outOfRange
       ? ReaderHistory.committed
       : compactedOffsetOf(this.options.from, partition)
     return part
   }
 
-  private newSubscription(part: FeedPart, startOffset: number): Subscription {
-    const subscriptionId = this.connection.addSubscription({
-      delivered: (push) => this.delivered(part, subscription, push),
-      subscriptionEnded: (push) => this.subscriptionEnded(part, subscription, push),
-    })
-    const subscription = new Subscription(subscriptionId, startOffset, this.options.creditBytes)
-    return subscription
-  }
-
-  /**
-   * Subscribes the partitions that lack a subscription. Runs at the start, after a reconnect, and periodically after an
-   * error.
-   */
-  private subscribeAll(): void {
-    if (!this.isStarted || this.isClosed || !this.connection.isReady) return
-    for (const part of this.parts) {
-      const isOff = part.isDone || part.isAsked || part.isSeeking || part.partitionId < 0 || part.freed !== undefined
-      if (!isOff && !part.subscription.isActive) this.subscribe(part)
-    }
-    this.wake()
-  }
-
-  private subscribe(part: FeedPart): void {
-    const { subscription } = part
-    part.isAsked = true
-    const { maxCreditBytes, protocolVersion } = this.connection.hello!
-    const request = subscription.request(part.partitionId, maxCreditBytes)
-    const { decode } = this.options
-    const filter = this.options.filter ?? (decode ? '' : undefined)
-    const write = (writer: ByteWriter) => {
-      writeSubscribeRequest(writer, request)
-      // SubscribeFiltered and SubscribeDecoded have one extra field.
-      if (filter !== undefined) writer.string(filter)
-      if (protocolVersion >= readerStateProtocolVersion) writeReaderState(writer, subscription)
-    }
-    const api = decode ? Api.SubscribeDecoded : filter === undefined ? Api.Subscribe : Api.SubscribeFiltered
-    this.connection.start(api, write, {
-      succeeded: (body) => {
-        const response = readSubscribeResponse(body)
-        if (body.remainingBytes > 0) subscription.compactedOffset = readReaderState(body).compactedOffset
-        else subscription.compactedOffset = 0
-        this.subscribed(part, subscription, response)
-      },
-      failed: (error) => {
-        if (part.subscription !== subscription) return
-        part.isAsked = false
-        this.refused(part, error)
-      },
-    })
-  }
-
-  private subscribed(part: FeedPart, subscription: Subscription, response: SubscribeResponse): void {
-    if (part.subscription !== subscription || part.freed !== undefined) return this.unsubscribe(subscription)
-    part.isAsked = false
-    subscription.started(response)
-    if (part.position < 0) part.position = subscription.nextOffset
-    if (part.firstOffset < 0) part.firstOffset = subscription.nextOffset
-    if (this.options.untilEnd && part.endOffset < 0) part.endOffset = response.highWatermark
-    this.finishAtEnd(part)
-  }
-
-  /** Ends the subscription once it has reached `endOffset`. */
-  private finishAtEnd(part: FeedPart): void {
-    if (part.endOffset < 0 || part.subscription.nextOffset < part.endOffset || part.isDone) return
-    part.isDone = true
-    this.end(part.subscription)
-    this.wake()
-  }
-
-  private end(subscription: Subscription): void {
-    this.connection.removeSubscription(subscription.subscriptionId)
-    if (subscription.isActive) this.unsubscribe(subscription)
-    subscription.ended()
-  }
-
-  private unsubscribe({ subscriptionId }: Subscription): void {
-    if (!this.connection.isReady) return
-    this.connection.start(Api.Unsubscribe, (writer) => writeUnsubscribeRequest(writer, { subscriptionId }), {
-      succeeded: (body) => void readUnsubscribeResponse(body),
-      // The broker may have ended it at the same time.
-      failed: () => {},
-    })
-  }
-
   // Deliveries.
 
-  private delivered(part: FeedPart, subscription: Subscription, push: DeliveryPush): void {
+  delivered(part: FeedPart, subscription: Subscription, push: DeliveryPush): void {
     if (part.isDone || this.isClosed) return
     try {
       for (const delivered of subscription.delivered(push)) {
@@ -456,9 +319,9 @@ export class ConsumerFeed {
     } catch (error) {
       return this.fail(error)
     }
-    this.grant(subscription, subscription.creditDue())
+    this.subscriptions.grant(subscription, subscription.creditDue())
     this.passLeftOut(part)
-    this.finishAtEnd(part)
+    this.subscriptions.finishAtEnd(part)
     this.enqueuePartition(part)
     this.wake()
   }
@@ -484,132 +347,10 @@ export class ConsumerFeed {
     part.position = Math.max(part.position, part.endOffset < 0 ? nextOffset : Math.min(nextOffset, part.endOffset))
   }
 
-  private grant({ subscriptionId }: Subscription, creditBytes: number): void {
-    if (creditBytes === 0) return
-    this.connection.tell(Api.Credit, (writer) => writeCreditRequest(writer, { subscriptionId, creditBytes }))
-  }
-
-  private subscriptionEnded(part: FeedPart, subscription: Subscription, push: SubscriptionEndPush): void {
-    subscription.ended()
-    const error = StreamBusError.fromCode(push.code, push.message)
-    // Such an end has no reason. The tick subscribes again, and the refusal of that has one.
-    if (error.name !== 'OFFSET_OUT_OF_RANGE' || push.logStartOffset >= 0) this.refused(part, error)
-  }
-
-  private refused(part: FeedPart, error: StreamBusError): void {
-    if (this.isClosed || part.isDone) return
-    if (error.reason === 'DELETIONS_MISSED') return this.missedDeletions(part, error)
-    if (error.reason === 'SUBSCRIPTION_LIMIT') return this.atLimit(error)
-    if (error.name === 'OFFSET_OUT_OF_RANGE') return this.outOfRange(part, error)
-    if (error.name === 'UNKNOWN_TOPIC_ID' || error.name === 'UNKNOWN_TOPIC_OR_PARTITION') {
-      return this.lookAgain(part.topic)
-    }
-    if (error.name === 'ARCHIVE_UNAVAILABLE' && part.warnedAt !== part.position) {
-      part.warnedAt = part.position
-      const remedy = 'It continues by itself. `streambus backup status` names the cause.'
-      const message = `reading ${part.topic}-${part.partition} waits for the archive`
-      this.options.warn(new StreamBusError(error.name, message, { remedy }))
-    }
-    // The tick, or the next connection, tries again.
-    if (!error.retriable) this.fail(error)
-  }
-
-  /**
-   * The tick asks again, which helps once other consumers end or further members join. A feed with too many partitions
-   * of its own reads them in turns if they have an end, and can otherwise never follow them all.
-   */
-  private atLimit({ name, message, subject }: StreamBusError): void {
-    const count = this.parts.length
-    const isTooWide = count > Number(subject)
-    if (isTooWide && this.options.untilEnd) return
-    const error = new StreamBusError(name, `the consumer can't subscribe to ${count} partitions: ${message}`, {
-      remedy: 'Spread the partitions over more clients, or raise that limit.',
-      retriable: !isTooWide || this.driver !== undefined,
-    })
-    if (!error.retriable) return this.fail(error)
-    if (!this.hasWarnedOfLimit) this.options.warn(error)
-    this.hasWarnedOfLimit = true
-  }
-
-  /** A bare offset may belong to a reader that began a moment ago, and a group must keep running. They read on. */
-  private missedDeletions({ subscription }: FeedPart, error: StreamBusError): void {
-    const isSure = subscription.compactedOffset >= 0
-    const mayFail = this.options.whenOutOfRange === 'fail'
-    if (isSure && mayFail && !this.driver?.outOfRange) return this.fail(error)
-    if (isSure || mayFail) this.options.warn(error)
-    subscription.compactedOffset = ReaderHistory.none
-    this.subscribeAll()
-  }
-
-  private outOfRange(part: FeedPart, error: StreamBusError): void {
-    const { subscription, topic, partition } = part
-    // Retention may remove the first record between the subscribe response and its delivery.
-    const whenOutOfRange = subscription.isAtEarliest ? 'earliest' : this.options.whenOutOfRange
-    if (this.driver?.outOfRange !== undefined && !subscription.isAtEarliest) return this.driver.outOfRange(part)
-    if (whenOutOfRange === 'fail') {
-      return this.fail(outOfRangeError(topic, partition, subscription.nextOffset, error.message))
-    }
-    this.continueAt(part, whenOutOfRange === 'earliest' ? earliestOffset : latestOffset)
-  }
-
   /** Continues at another offset, after the batches that were already received. */
   continueAt(part: FeedPart, offset: number): void {
     part.subscription.nextOffset = offset
     if (part.queue.length === 0 && !part.isTaken) part.position = Math.max(-1, offset)
-  }
-
-  /**
-   * Refreshes a topic after the broker didn't recognize a partition. Reading continues only if the topic id is
-   * unchanged.
-   */
-  private lookAgain(topic: string): void {
-    if (this.askedAgain.has(topic)) return
-    this.askedAgain.add(topic)
-    this.topics
-      .refresh(topic)
-      .then(
-        (info) => this.adopt(info),
-        (error: unknown) => {
-          if (StreamBusError.is(error) && error.retriable && error.name !== 'UNKNOWN_TOPIC_OR_PARTITION') return
-          this.topicGone(topic, StreamBusError.from(error))
-        },
-      )
-      .finally(() => this.askedAgain.delete(topic))
-  }
-
-  private adopt(info: TopicInfo): void {
-    for (const part of this.parts) {
-      if (part.topic !== info.name) continue
-      if (part.topicId !== info.topicId) return this.recreated(info.name)
-      // A lagging broker may not know an added partition yet. The next subscribe attempt then leads back here.
-      part.partitionId = info.partitions[part.partition]?.partitionId ?? part.partitionId
-    }
-    this.subscribeAll()
-  }
-
-  private recreated(topic: string): void {
-    const message = `topic "${topic}" was deleted and recreated, so its offsets mean other records`
-    this.topicGone(topic, new StreamBusError('UNKNOWN_TOPIC_ID', message, { remedy: 'Start a new consumer.' }))
-  }
-
-  private topicGone(topic: string, error: StreamBusError): void {
-    if (this.driver === undefined) this.fail(error)
-    else this.driver.topicGone(topic, error)
-  }
-
-  // Connection events.
-
-  private lost(): void {
-    for (const part of this.parts) {
-      part.isAsked = false
-      part.subscription.ended()
-    }
-  }
-
-  private reconnected(isOtherCluster: boolean): void {
-    if (!isOtherCluster) return this.subscribeAll()
-    for (const part of this.parts) part.partitionId = -1
-    if (this.isStarted) for (const part of this.parts) this.lookAgain(part.topic)
   }
 
   // Taking.
@@ -680,7 +421,7 @@ export class ConsumerFeed {
   }
 
   /** Wakes the waiter if there is a batch, an error or the end to report. */
-  private wake(): void {
+  wake(): void {
     const { waiter } = this
     if (waiter === undefined) return
     if (this.turn.length === 0 && this.error === undefined && !this.isFinished()) return
@@ -761,7 +502,7 @@ export class ConsumerFeed {
   finish({ part, subscription, batch }: Taken): void {
     part.isTaken = false
     if (part.subscription === subscription && !this.isClosed) {
-      this.grant(subscription, subscription.consumed(batch.sizeBytes))
+      this.subscriptions.grant(subscription, subscription.consumed(batch.sizeBytes))
       this.passLeftOut(part)
     }
     this.enqueuePartition(part)
@@ -802,7 +543,7 @@ export class ConsumerFeed {
 
   /** Resolves when the new offset is known. No record from the old position is handed out after the call. */
   async seek(part: FeedPart, to: StartPoint): Promise<void> {
-    this.end(part.subscription)
+    this.subscriptions.end(part.subscription)
     interrupt(part)
     part.ahead = new Set()
     part.queue = []
@@ -811,7 +552,7 @@ export class ConsumerFeed {
     part.isSeeking = true
     const seekCount = ++part.seekCount
     const { compactedOffset } = part.subscription
-    part.subscription = this.newSubscription(part, latestOffset)
+    part.subscription = this.subscriptions.create(part, latestOffset)
     part.subscription.compactedOffset = compactedOffsetOf(to, part.partition)
     try {
       const lookUp: OffsetLookUp = (_, timestampMs) => this.lookUp(part.partitionId, timestampMs)
@@ -830,7 +571,7 @@ export class ConsumerFeed {
     } finally {
       if (seekCount === part.seekCount) {
         part.isSeeking = false
-        this.subscribeAll()
+        this.subscriptions.subscribeAll()
       }
     }
   }
@@ -884,8 +625,8 @@ export class ConsumerFeed {
     if (this.isClosed) return
     this.isClosed = true
     this.connection.removeUser(this.user)
-    this.topics.watchers.delete(this.user)
-    for (const part of this.parts) if (!part.isDone) this.end(part.subscription)
+    this.topics.close()
+    for (const part of this.parts) if (!part.isDone) this.subscriptions.end(part.subscription)
     this.onEnd()
   }
 }

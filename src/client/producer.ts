@@ -7,12 +7,9 @@
  * each record. The build leaves statements with the label `withSpans` out of the bundles for browsers.
  */
 /* oxlint-disable no-unused-labels */
-import { backoffMs, retryBackoff } from '#core/client/backoff.js'
-import { StickyPartitioner } from '#core/client/partitioner.js'
 import type { ProduceBatch } from '#core/client/produce-batch.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { type HeaderBytes, noHeaders } from '#core/storage/log/record-batch-builder.js'
-import type { TopicInfo } from '#core/wire/protocol/codecs.generated.js'
 import { addAsyncDispose } from './async-dispose.js'
 import { BatchSender, type Identify, type Slot } from './batch-sender.js'
 import { rejectAtCaller, withCallerStack } from './caller-stack.js'
@@ -36,10 +33,11 @@ import {
   type RecordMetadata,
   senderOptionsOf,
 } from './producer-options.js'
+import { ProducerTopic, type Resolve, type TopicHost } from './producer-topic.js'
 import { RecordEncoder } from './record-encoder.js'
 import { SendGroup } from './send-group.js'
 import { bytesOrNull } from './text-bytes.js'
-import { type Topics, type TopicWatcher, unknownPartition } from './topics.js'
+import type { Topics, TopicWatcher } from './topics.js'
 import {
   type EndSpan,
   endSpan,
@@ -48,33 +46,7 @@ import {
   type Tracing,
   withTraceHeaders,
 } from './trace-context.js'
-import { abortable, delay, orAborted, type Waiter } from './waiter.js'
-
-interface ProducerTopic {
-  readonly name: string
-  info: TopicInfo | undefined
-  partitioner: StickyPartitioner
-  readonly slots: (Slot | undefined)[]
-  /** Records waiting for the broker to report the topic's partitions, oldest first. */
-  held: HeldRecord[]
-  resolving: Promise<void> | undefined
-  /** Why the last lookup of the partitions failed. */
-  lookUpError: StreamBusError | undefined
-}
-
-type Resolve = (outcome: RecordMetadata | Promise<never>) => void
-
-interface HeldRecord {
-  readonly record: TracedRecord
-  /** Set for `send`, and undefined for `write`. */
-  readonly resolve: Resolve | undefined
-  readonly deadlineMs: number
-}
-
-/** Producers start at different partitions. */
-const firstPartitionRange = 1 << 20
-/** The memory charged for a held record, in addition to its bytes. */
-const heldRecordBytes = 200
+import { abortable, orAborted, type Waiter } from './waiter.js'
 
 /** Undefined while it is in use, because a callback or a getter may write another record meanwhile. */
 let idleEncoder: RecordEncoder | undefined
@@ -86,9 +58,9 @@ export class Producer {
   /** @internal */
   readonly sender: BatchSender
   private readonly user: ConnectionUser & TopicWatcher
+  private readonly host: TopicHost
   private readonly batchBytes: number
   private readonly bufferBytes: number
-  private readonly deliveryTimeoutMs: number
   private readonly partitioner: Partitioner | undefined
   private readonly onDelivery: ((report: DeliveryReport) => void) | undefined
   private readonly onEnd: () => void
@@ -120,16 +92,29 @@ export class Producer {
     const senderOptions = senderOptionsOf(options, connection.platform)
     senderOptions.identify = identify
     this.batchBytes = senderOptions.partition.batchBytes
-    this.deliveryTimeoutMs = senderOptions.partition.deliveryTimeoutMs
     this.bufferBytes = inRange('bufferBytes', options.bufferBytes ?? 32 * MiB, 1, 2 ** 36)
     this.partitioner = options.partitioner
     this.onDelivery = options.onDelivery
     this.sender = new BatchSender(connection, senderOptions, {
       finished: (batch, slot) => this.finished(batch, slot),
       due: (slot) => this.topics.get(slot.topic)?.partitioner.batchSealed(slot.partition),
-      partitionUnknown: (slot) => this.lookAgain(slot.topic),
+      partitionUnknown: (slot) => this.topics.get(slot.topic)?.lookAgain(),
       refusedForNow: (error) => options.onRetry?.(error),
     })
+    this.host = {
+      known,
+      sender: this.sender,
+      deliveryTimeoutMs: senderOptions.partition.deliveryTimeoutMs,
+      append: (topic, record, resolve) =>
+        resolve === undefined ? this.append(topic, record) : this.appendAwaited(topic, record, resolve),
+      charge: (sizeBytes) => (this.bufferedBytes += sizeBytes),
+      failed: (topic, recordCount, error) => this.reportHeld(topic.name, recordCount, error),
+      wakeReady: () => this.wakeReady(),
+      dropped: (topic) => {
+        this.topics.delete(topic.name)
+        if (this.lastTopic === topic) this.lastTopic = undefined
+      },
+    }
     this.user = {
       ready: (isOtherCluster) => (isOtherCluster ? this.clusterChanged() : this.sender.reconnected()),
       refused: (error) => this.refused(error),
@@ -137,10 +122,10 @@ export class Producer {
       tick: (nowMs) => {
         this.tracing = findTracing()
         this.sender.tick(nowMs)
-        for (const topic of this.topics.values()) this.expireHeld(topic, nowMs)
+        for (const topic of this.topics.values()) topic.expireHeld(nowMs)
       },
       topicNames: () => this.topics.keys(),
-      topicFound: (info) => this.adoptIfGrown(info),
+      topicFound: (info) => this.topics.get(info.name)?.adoptIfGrown(info),
     }
     connection.addUser(this.user)
     known.watchers.add(this.user)
@@ -177,8 +162,8 @@ export class Producer {
   private writeAny(record: ProducerRecord): boolean {
     const topic = this.topicOf(record.topic)
     const traced = this.checkedAndTraced(record)
-    if (topic.info === undefined || isUnknown(record.partition, topic)) {
-      this.hold(topic, traced)
+    if (topic.isUnknown(record.partition)) {
+      topic.hold(traced)
       return false
     }
     this.append(topic, traced)
@@ -205,7 +190,7 @@ export class Producer {
     return new Promise((resolve) => {
       const topic = this.topicOf(record.topic)
       const traced = this.checkedAndTraced(record)
-      if (topic.info === undefined || isUnknown(record.partition, topic)) this.hold(topic, traced, resolve)
+      if (topic.isUnknown(record.partition)) topic.hold(traced, resolve)
       else this.appendAwaited(topic, traced, resolve)
     })
   }
@@ -226,7 +211,7 @@ export class Producer {
       if (!this.hasBufferSpace()) await this.ready({ signal })
       let traced: TracedRecord | undefined
       try {
-        const isNew = this.isNew(record)
+        const isNew = this.topicOf(record.topic).isUnknown(record.partition)
         traced = this.checkedAndTraced(record)
         if (isNew) await this.lookUp(record, signal)
         const { partition } = this.append(this.topicOf(record.topic), traced)
@@ -372,7 +357,7 @@ export class Producer {
     this.connection.removeUser(this.user)
     this.known.watchers.delete(this.user)
     this.sender.end(error)
-    for (const topic of this.topics.values()) this.failHeld(topic, error)
+    for (const topic of this.topics.values()) topic.failHeld(error)
     this.wakeReady()
   }
 
@@ -389,7 +374,7 @@ export class Producer {
     if (this.options.transactionalId !== undefined) {
       throw new StreamBusError('USAGE', 'the producer has a transactionalId', { remedy: 'Use transaction().' })
     }
-    const topic = this.topics.get(name) ?? newTopic(name)
+    const topic = this.topics.get(name) ?? new ProducerTopic(name, this.host)
     this.topics.set(name, topic)
     this.lastTopic = topic
     return topic
@@ -444,7 +429,7 @@ export class Producer {
     let slot: Slot
     for (;;) {
       const partition = chosen ?? topic.partitioner.partitionOf(key)
-      slot = topic.slots[partition] ?? this.addSlot(topic, topic.info!, partition)
+      slot = topic.slots[partition] ?? topic.addSlot(partition)
       if (!slot.producer.isFullFor(key, value, headers)) break
       sender.growOrSeal(slot)
     }
@@ -487,14 +472,6 @@ export class Producer {
     })
   }
 
-  private addSlot(topic: ProducerTopic, info: TopicInfo, partition: number): Slot {
-    const found = info.partitions[partition]
-    if (found === undefined) throw unknownPartition(info, partition)
-    const slot = this.sender.addSlot(topic.name, partition, found.partitionId)
-    topic.slots[partition] = slot
-    return slot
-  }
-
   private finished(batch: ProduceBatch, slot: Slot): void {
     if (batch.pieces === undefined) this.report(batch, slot)
     // For a split batch, this is called again for the whole after its last piece.
@@ -525,181 +502,25 @@ export class Producer {
     for (const waiter of this.readyWaiters) waiter.resolve()
   }
 
-  // Unknown and deleted topics.
-
-  private hold(topic: ProducerTopic, record: ProducerRecord, resolve?: Resolve): void {
-    topic.held.push({ record, resolve, deadlineMs: Date.now() + this.deliveryTimeoutMs })
-    this.bufferedBytes += heldBytes(record)
-    topic.resolving ??= this.resolve(topic)
-  }
-
-  private isNew({ topic: name, partition }: ProducerRecord): boolean {
-    const topic = this.topicOf(name)
-    return topic.info === undefined || isUnknown(partition, topic)
+  private reportHeld(topic: string, recordCount: number, error: StreamBusError): void {
+    const { onDelivery } = this
+    if (onDelivery === undefined) this.unreported ??= error
+    else callSafely(() => onDelivery({ topic, partition: -1, baseOffset: -1, recordCount, retryCount: 0, error }))
   }
 
   /** Looks up a record's topic. Rejects if it doesn't exist. */
   private async lookUp(record: ProducerRecord, signal: AbortSignal | undefined): Promise<void> {
     await this.known.getWith(record.topic, record.partition ?? 0, { signal })
-    const topic = this.topicOf(record.topic)
-    topic.resolving ??= this.resolve(topic)
-    await topic.resolving
-  }
-
-  /** Retries the lookup while any held record is within its deadline. Never rejects: errors go to the held records. */
-  private async resolve(topic: ProducerTopic): Promise<void> {
-    for (let attempt = 0; attempt === 0 || topic.held.length > 0; attempt++) {
-      if (attempt > 0) await delay(backoffMs(attempt - 1, retryBackoff, Math.random()))
-      try {
-        this.adopt(topic, await this.known.getWith(topic.name, largestPartition(topic.held)))
-        this.releaseHeld(topic)
-        break
-      } catch (error) {
-        topic.lookUpError = StreamBusError.from(error)
-        const { name, retriable } = topic.lookUpError
-        if (!retriable || name === 'UNKNOWN_TOPIC_OR_PARTITION') this.failHeld(topic, topic.lookUpError)
-      }
-    }
-    topic.resolving = undefined
-    this.wakeReady()
-  }
-
-  /** Queued records stay in their partitions, with their sequence numbers. Only later ones go to the new partitions. */
-  private adoptIfGrown(info: TopicInfo): void {
-    const topic = this.topics.get(info.name)
-    // Held records must go first, and `resolve` adopts the new partitions for them.
-    if (topic?.info?.topicId !== info.topicId || topic.held.length > 0) return
-    if (info.partitions.length > topic.info.partitions.length) this.adopt(topic, info)
-  }
-
-  private adopt(topic: ProducerTopic, reported: TopicInfo): void {
-    const known = topic.info ?? reported
-    const isOther = known.topicId !== reported.topicId
-    // A topic never shrinks, so fewer partitions mean that the broker's metadata is stale.
-    const info = !isOther && reported.partitions.length < known.partitions.length ? known : reported
-    if (topic.info?.partitions.length !== info.partitions.length) {
-      topic.partitioner = new StickyPartitioner(info.partitions.length, Math.floor(Math.random() * firstPartitionRange))
-    }
-    topic.info = info
-    for (const slot of topic.slots) if (slot !== undefined) this.adoptSlot(slot, info, isOther)
-    this.sender.pump()
-  }
-
-  private adoptSlot(slot: Slot, info: TopicInfo, isOther: boolean): void {
-    const found = info.partitions[slot.partition]
-    if (found === undefined) return slot.producer.failAll(unknownPartition(info, slot.partition))
-    if (isOther) slot.producer.restart()
-    slot.partitionId = found.partitionId
-    this.sender.activate(slot)
-  }
-
-  private takeHeld(topic: ProducerTopic, count = topic.held.length): HeldRecord[] {
-    const taken = topic.held.splice(0, count)
-    for (const { record } of taken) this.bufferedBytes -= heldBytes(record)
-    return taken
-  }
-
-  private releaseHeld(topic: ProducerTopic): void {
-    for (const { record, resolve } of this.takeHeld(topic)) {
-      try {
-        if (resolve === undefined) this.append(topic, record)
-        else this.appendAwaited(topic, record, resolve)
-      } catch (error) {
-        this.failRecords(topic, 1, resolve, StreamBusError.from(error))
-      }
-    }
-  }
-
-  private expireHeld(topic: ProducerTopic, nowMs: number): void {
-    const firstInTime = topic.held.findIndex(({ deadlineMs }) => deadlineMs > nowMs)
-    const count = firstInTime < 0 ? topic.held.length : firstInTime
-    if (count === 0) return
-    const because = topic.lookUpError === undefined ? '' : `; last: ${topic.lookUpError.message}`
-    const what = `${count} records for ${topic.name} were not sent within ${this.deliveryTimeoutMs} ms`
-    const why = `the broker did not tell the topic's partitions${because}`
-    this.failHeld(topic, new StreamBusError('REQUEST_TIMED_OUT', `${what}: ${why}`), count)
-    this.wakeReady()
-  }
-
-  private failHeld(topic: ProducerTopic, error: StreamBusError, count?: number): void {
-    const held = this.takeHeld(topic, count)
-    const writtenCount = held.filter(({ resolve }) => resolve === undefined).length
-    if (writtenCount > 0) this.failRecords(topic, writtenCount, undefined, error)
-    withSpans: for (const { record } of held) record[endSpan]?.(error)
-    for (const { resolve } of held) resolve?.(rejectAtCaller(error))
-  }
-
-  private failRecords(
-    topic: ProducerTopic,
-    recordCount: number,
-    resolve: Resolve | undefined,
-    error: StreamBusError,
-  ): void {
-    if (resolve !== undefined) return resolve(rejectAtCaller(error))
-    const { onDelivery } = this
-    if (onDelivery === undefined) this.unreported ??= error
-    else {
-      const report = { topic: topic.name, partition: -1, baseOffset: -1, recordCount, retryCount: 0, error }
-      callSafely(() => onDelivery(report))
-    }
-  }
-
-  /** Called when the broker doesn't know a partition, because the topic was deleted and perhaps recreated. */
-  private lookAgain(name: string): void {
-    const topic = this.topics.get(name)
-    if (topic === undefined || topic.resolving !== undefined) return
-    this.known.forget(name)
-    topic.resolving = this.resolveAgain(topic)
-  }
-
-  private async resolveAgain(topic: ProducerTopic): Promise<void> {
-    try {
-      this.adopt(topic, await this.known.get(topic.name))
-    } catch (error) {
-      // Other errors are transient. The tick resends, and the broker's response leads back here.
-      if (StreamBusError.is(error) && error.name === 'UNKNOWN_TOPIC_OR_PARTITION') this.dropTopic(topic, error)
-    } finally {
-      topic.resolving = topic.held.length > 0 ? this.resolve(topic) : undefined
-    }
-  }
-
-  private dropTopic(topic: ProducerTopic, error: StreamBusError): void {
-    for (const slot of topic.slots) {
-      if (slot === undefined) continue
-      slot.producer.failAll(error)
-      this.sender.removeSlot(slot)
-    }
-    this.failHeld(topic, error)
-    this.topics.delete(topic.name)
-    if (this.lastTopic === topic) this.lastTopic = undefined
+    await this.topicOf(record.topic).lookUp()
   }
 
   /** Called when a different cluster answers at the address, so the topics have new ids. */
   private clusterChanged(): void {
     this.sender.clusterChanged()
-    for (const topic of this.topics.values()) this.lookAgain(topic.name)
+    for (const topic of this.topics.values()) topic.lookAgain()
   }
 }
 addAsyncDispose(Producer)
-
-/** Whether the record names a partition that the topic did not have when it was looked up. */
-function isUnknown(partition: number | undefined, { slots, info }: ProducerTopic): boolean {
-  return partition !== undefined && slots[partition] === undefined && partition >= info!.partitions.length
-}
-
-function largestPartition(held: readonly HeldRecord[]): number {
-  return held.reduce((largest, { record }) => Math.max(largest, record.partition ?? 0), 0)
-}
-
-function newTopic(name: string): ProducerTopic {
-  if (typeof name !== 'string') {
-    throw new StreamBusError('USAGE', `the topic of a record is ${String(name)}; expected the name of a topic`, {
-      remedy: "Send { topic: 'NAME', value }.",
-    })
-  }
-  const partitioner = new StickyPartitioner(1)
-  return { name, info: undefined, partitioner, slots: [], held: [], resolving: undefined, lookUpError: undefined }
-}
 
 function whenDone(batch: ProduceBatch, listener: (batch: ProduceBatch) => void): void {
   if (batch.state === 'done') return listener(batch)
@@ -730,8 +551,4 @@ function checkTimestamp(timestampMs: number): void {
     'USAGE',
     `timestampMs is ${String(timestampMs)}; expected an integer: milliseconds since 1970`,
   )
-}
-
-function heldBytes(record: ProducerRecord): number {
-  return heldRecordBytes + (record.key?.length ?? 0) + (record.value?.length ?? 0)
 }

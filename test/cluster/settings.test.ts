@@ -81,7 +81,9 @@ describe('settings for the whole cluster', () => {
   })
 
   it('hold after a restart and on a new broker, beside one from a later release', async () => {
-    await cluster.broker(0).parts['propose']({ type: 'changeRows', version: 1, changes: [setting('ofLaterRelease', '1')] })
+    await cluster
+      .broker(0)
+      .parts['propose']({ type: 'changeRows', version: 1, changes: [setting('ofLaterRelease', '1')] })
     await cluster.stop(2)
     for (const { config } of [await cluster.start(2), await cluster.add()]) expect(config.maxConnections).to.equal(88)
     expect(cluster.logs(3).join()).to.contain("ignores the cluster's setting ofLaterRelease")

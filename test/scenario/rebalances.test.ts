@@ -70,7 +70,8 @@ describe('a rebalance', () => {
       await until(() => new Set(seen).size === 80)
       await Promise.all(closers.map((close) => close()))
       expect(seen).to.have.length(80)
-      for (const partition of (await group()).partitions) expect(partition).to.include({ committedOffset: 20, memberId: '' })
+      for (const partition of (await group()).partitions)
+        expect(partition).to.include({ committedOffset: 20, memberId: '' })
     })
 
     it(`of ${kind} keeps the partitions of an instance that comes back`, async () => {

@@ -93,7 +93,8 @@ describe('a group member over gRPC', () => {
     const { id } = await leased(call)
     const producer = await grpc.ask('InitTransactions', { transactionalId: topic })
     // The member must not hear of the deletion first.
-    for (const served of fixture.broker.parts.gateway!.listeners['grpc']!.api!['calls']) served.groupChanged = () => undefined
+    for (const served of fixture.broker.parts.gateway!.listeners['grpc']!.api!['calls'])
+      served.groupChanged = () => undefined
     await grpc.ask('DeleteTopic', { name: topic })
     expect(await failureOf(call.send({ enlist: { ...producer, lease: id, nextOffset: 1 } }).ended)).to.include({
       status: 14,
