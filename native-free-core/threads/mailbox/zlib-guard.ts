@@ -2,7 +2,8 @@
  * Makes every use of zlib in a worker hold the termination lock, also a use by a package.
  * Runs on: workers that load zlib. Touches: the thread's copy of `node:zlib`, the lock.
  *
- * Node.js makes a handle of zlib in two steps, and aborts the process if the thread is terminated between them.
+ * Node.js makes a handle of zlib in two steps. Version 26.0 aborts the process if the thread is terminated between
+ * them. Version 26.15 doesn't, so the guard can go once that is the oldest supported one.
  */
 import { type LockData, TerminationLock } from './termination-lock.js'
 
