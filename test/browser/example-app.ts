@@ -1,12 +1,12 @@
 /**
  * Runs a copy of an example's server with the client of this build. Its packages are installed once and kept.
- * Runs on: the test process. Touches: a child process, node_modules/.cache, the given folder, npm.
+ * Runs on: the test process. Touches: a child process, the download cache, the given folder, npm.
  */
 import { execFile, spawn } from 'node:child_process'
-import { createHash } from 'node:crypto'
 import { cpSync, existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { promisify } from 'node:util'
+import { cacheFolder } from '../support/download-cache.js'
 import { until } from '../support/cluster-fixture.js'
 
 export interface ExampleApp {
@@ -43,7 +43,7 @@ export async function startExample(
 
 async function installed(dependencies: object): Promise<string> {
   const manifest = JSON.stringify({ dependencies })
-  const cwd = resolve(`node_modules/.cache/example-${createHash('sha256').update(manifest).digest('hex').slice(0, 12)}`)
+  const cwd = cacheFolder('example', manifest)
   if (!existsSync(`${cwd}/package-lock.json`)) {
     mkdirSync(cwd, { recursive: true })
     writeFileSync(`${cwd}/package.json`, manifest)

@@ -2,28 +2,25 @@
  * Fetches and builds client programs once.
  * Runs on: the test process. Touches: a cache folder, package registries through their own tools.
  */
-import { createHash } from 'node:crypto'
 import { copyFileSync, existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync } from 'node:fs'
-import { basename, join, resolve } from 'node:path'
+import { basename, dirname, join } from 'node:path'
+import { cacheFolder } from '../support/download-cache.js'
 import { type Command, run } from './program.js'
 
-const cache = resolve('node_modules/.cache/kafka-clients')
 const pending = new Map<string, Promise<string>>()
 /** These JVMs are short-lived, and share few cores. */
 const jvmFlags = ['-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC', '-XX:-UsePerfData', '-Xmx512m']
 
 /** Returns a folder with copies of the files, in which the command has run. */
 export function installed(files: readonly string[], command: Command): Promise<string> {
-  const hash = createHash('sha256').update(command.join(' '))
-  for (const file of files) hash.update(readFileSync(file))
-  const folder = join(cache, hash.digest('hex').slice(0, 16))
+  const folder = cacheFolder('program', command.join(' '), ...files.map((file) => readFileSync(file)))
   if (!pending.has(folder)) pending.set(folder, install(folder, files, command))
   return pending.get(folder)!
 }
 
 async function install(folder: string, files: readonly string[], command: Command): Promise<string> {
   if (existsSync(folder)) return folder
-  mkdirSync(cache, { recursive: true })
+  mkdirSync(dirname(folder), { recursive: true })
   const cwd = mkdtempSync(`${folder}-`)
   try {
     for (const file of files) copyFileSync(file, join(cwd, basename(file)))

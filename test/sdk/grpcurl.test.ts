@@ -7,19 +7,19 @@ import { promisify } from 'node:util'
 import { expect } from 'chai'
 import { followedBy } from '../../bench/support/followed-by.js'
 import { blocksOf } from '../docs/page-blocks.js'
+import { cacheFolder } from '../support/download-cache.js'
 import { KafkaFixture } from '../support/kafka-fixture.js'
-import { readText, root } from '../tidy/source-tree.js'
+import { readText } from '../tidy/source-tree.js'
 
 const run = promisify(execFile)
 
 describe('grpcurl (together)', () => {
   it("runs the guide's commands", async function () {
     this.timeout(600_000)
-    const GOBIN = `${root}/node_modules/.cache/grpcurl`
+    const grpcurl = 'github.com/fullstorydev/grpcurl/cmd/grpcurl@v1.9.3'
+    const GOBIN = cacheFolder('grpcurl', grpcurl)
     const env = { ...process.env, GOBIN, PATH: `${GOBIN}:${process.env['PATH']}` }
-    await run('sh', ['-c', 'command -v grpcurl || go install github.com/fullstorydev/grpcurl/cmd/grpcurl@v1.9.3'], {
-      env,
-    })
+    await run('sh', ['-c', `command -v grpcurl || go install ${grpcurl}`], { env })
     const { broker } = await KafkaFixture.start({ kafkaPort: -1, grpcPort: 0 })
     const script = blocksOf('', readText('docs/using/grpc.md'))[0]!.text.replaceAll(
       'localhost:10400',

@@ -3,11 +3,11 @@
  * Runs on: the test process. Touches: a cache folder, STREAMBUS_KAFKA_JARS (reads; a folder of jars to use instead).
  */
 import { spawnSync } from 'node:child_process'
-import { copyFileSync, existsSync, mkdirSync, readdirSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { copyFileSync, existsSync, mkdirSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { cacheFolder } from '../../support/download-cache.js'
 
-const folder = join(tmpdir(), 'streambus-kafka-jars')
+const pom = 'test/compat/kafka/pom.xml'
 
 /** Why Kafka's tools can't be run here, or undefined. */
 export function missingForKafka(): string | undefined {
@@ -25,10 +25,11 @@ export function missingForKafka(): string | undefined {
 export function kafkaJars(): string {
   const given = process.env['STREAMBUS_KAFKA_JARS']
   if (given !== undefined) return given
+  const folder = cacheFolder('kafka-jars', readFileSync(pom))
   const jars = join(folder, 'libs')
   if (existsSync(jars) && readdirSync(jars).some((name) => name.startsWith('kafka-tools-'))) return jars
   mkdirSync(folder, { recursive: true })
-  copyFileSync('test/compat/kafka/pom.xml', join(folder, 'pom.xml'))
+  copyFileSync(pom, join(folder, 'pom.xml'))
   const args = ['-q', '-B', 'dependency:copy-dependencies', '-DoutputDirectory=libs', '-DincludeScope=runtime']
   const { status, stderr, stdout } = spawnSync('mvn', args, { cwd: folder, encoding: 'utf8' })
   if (status !== 0) throw new Error(`Maven could not fetch Kafka's jars: ${stdout}${stderr}`)
