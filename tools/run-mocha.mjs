@@ -5,26 +5,22 @@
  */
 import { spawn } from 'node:child_process'
 import { closeSync, existsSync, mkdirSync, openSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs'
-import { availableParallelism } from 'node:os'
 import { join, relative, resolve } from 'node:path'
 import { root } from './prepare.mjs'
 
 const graceMs = 15_000
 const pollMs = 250
 
-/** The folders of test/ that `npm test` runs. */
-export const quickSuites = ['unit', 'scenario', 'concurrency', 'tidy']
-
-/** These folders of test/ hold what tests use, and nothing to run. */
-const helperFolders = ['support', 'vectors']
+/** `npm test` leaves out nothing in these folders of test/. */
+const wholeFolders = ['tidy', 'support', 'vectors']
 
 /**
- * Names every folder that `npm test` doesn't run, with the script that does.
+ * Names every folder that `npm test` doesn't run whole, with the script that does.
  * @param {string[]} folders of test/
  * @param {Record<string, string>} scripts of package.json
  */
 export function leftOutNote(folders, scripts) {
-  const left = folders.filter((folder) => !quickSuites.includes(folder) && !helperFolders.includes(folder))
+  const left = folders.filter((folder) => !wholeFolders.includes(folder))
   const width = Math.max(...left.map((folder) => folder.length))
   const lines = left.map((folder) => {
     const naming = Object.keys(scripts).find((name) => scripts[name].split(' ').includes(`test/${folder}`))
@@ -32,7 +28,7 @@ export function leftOutNote(folders, scripts) {
     const script = names.find((name) => name in scripts)
     return `  test/${folder.padEnd(width)}  ${script ? `npm run ${script}` : `npm test -- test/${folder}`}`
   })
-  return ['Left out, because they take long or need other programs (see test/README.md):', ...lines].join('\n')
+  return ['These have more tests, which take longer or need other programs (see test/README.md):', ...lines].join('\n')
 }
 
 /** @returns {string[]} built test files of source files or folders such as `test/unit/journal` */
@@ -46,17 +42,13 @@ export function findTests(paths) {
   })
 }
 
-const secondsFile = join(root, 'test/file-seconds.json')
-
 /** These are TypeScript, so they can only be loaded after the build. */
 const built = {
   groups: () => import('../build/tools/tests/file-groups.js'),
-  spareTime: () => import('../build/tools/tests/spare-time.js'),
+  budgets: () => import('../build/tools/tests/budgets.js'),
+  scheduler: () => import('../build/tools/tests/scheduler.js'),
   table: () => import('../build/tools/tests/time-table.js'),
 }
-
-/** More processes than this would run out of memory before they run out of processors. */
-const maxLanes = 6
 
 /**
  * @typedef {{ file?: string, title: string, error: string }} Failure
@@ -77,16 +69,14 @@ function addResults(sum, results) {
 }
 
 /**
- * Runs tests in some processes at a time, the longest first. Tests often wait for processes, sockets and timers, so
- * another process starts whenever the machine has time to spare. Starting more would only slow them all down. The
- * output of processes with failures comes last.
+ * Runs tests in some processes at a time. The output of processes with failures comes last.
  * @param {{ specs: string[], args?: string[] }} options as for `runMocha`
  * @returns {Promise<Results>} the sums
  */
 export async function runInLanes({ specs, args }) {
-  const [{ groupsOf, readFileSeconds }, { hasSpareTime }] = await Promise.all([built.groups(), built.spareTime()])
-  const waiting = groupsOf(specs, readFileSeconds(secondsFile))
-  if (waiting.length === 1) return runMocha({ specs, args })
+  const [{ groupsOf }, { readBudgets }] = await Promise.all([built.groups(), built.budgets()])
+  const groups = groupsOf(specs, readBudgets())
+  if (groups.length === 1) return runMocha({ specs, args })
   const sum = noResults()
   let failures = ''
   const runGroup = async (group) => {
@@ -97,16 +87,8 @@ export async function runInLanes({ specs, args }) {
     // With --grep, many processes have no test to run.
     else if (results.passed + results.skipped > 0) process.stdout.write(output)
   }
-  const minLanes = Math.min(availableParallelism(), maxLanes)
-  const running = new Set()
-  while (waiting.length > 0) {
-    if (running.size >= maxLanes) await Promise.race(running)
-    else if (running.size < minLanes || (await Promise.race([hasSpareTime(), ...running]))) {
-      const run = runGroup(waiting.shift()).then(() => void running.delete(run))
-      running.add(run)
-    }
-  }
-  await Promise.all(running)
+  const { schedule } = await built.scheduler()
+  await schedule(groups.map(({ files, seconds }) => ({ seconds, load: 'shared', run: () => runGroup(files) })))
   process.stdout.write(failures)
   return sum
 }
@@ -137,7 +119,12 @@ export async function runMocha({ specs, args = [], onOutput }) {
     cwd: root,
     stdio: onOutput ? ['ignore', output, output] : 'inherit',
     // The cache saves each broker that a test starts a quarter of its start.
-    env: { NODE_COMPILE_CACHE: join(root, 'build/compile-cache'), ...inherited, STREAMBUS_TEST_RESULTS: path },
+    env: {
+      NODE_COMPILE_CACHE: join(root, 'build/compile-cache'),
+      STREAMBUS_SEED: '1',
+      ...inherited,
+      STREAMBUS_TEST_RESULTS: path,
+    },
   })
   const exit = await waitForExit(child, path)
   let lastLines = ''
@@ -191,7 +178,7 @@ function waitForExit(child, results) {
 }
 
 /** The line that ends every run. */
-export function countLine({ passed, failed, skipped }) {
+function countLine({ passed, failed, skipped }) {
   return `${passed} passed, ${failed} failed, ${skipped} skipped`
 }
 
@@ -231,18 +218,14 @@ export async function describeTimes({ times }, rows) {
   return (rows === 'files' ? timeTable(files, 40) : timeTable(suites)).join('\n')
 }
 
-/** @param {Results} results */
-export async function saveTimes({ times }) {
-  const { saveFileSeconds } = await built.groups()
-  const measured = Object.fromEntries(Object.entries(times).map(([file, { seconds }]) => [file, seconds]))
-  saveFileSeconds(secondsFile, measured, (file) => existsSync(join(root, file)))
-}
-
 /**
- * CI looks for lines that begin with "left out:".
+ * Says what was skipped and what failed, and counts the tests. CI looks for lines that begin with "left out:".
  * @param {Results} results
  * @returns {string[]}
  */
-export function skipLines({ skips }) {
-  return Object.entries(skips).map(([file, count]) => `left out: ${count} of ${file}, for want of a program or a right`)
+export function endingLines(results) {
+  const skips = Object.entries(results.skips).map(
+    ([file, count]) => `left out: ${count} of ${file}, for want of a program or a right`,
+  )
+  return [...skips, ...(results.failed > 0 ? [`\n${failureSummary(results)}\n`] : []), countLine(results)]
 }

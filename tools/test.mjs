@@ -1,11 +1,11 @@
 /**
- * `npm test`: installs if needed, builds, runs the quick suites, names those that it left out, and ends with
+ * `npm test`: installs if needed, builds, runs the quick tests, names the other suites, and ends with
  * the line `N passed, N failed, N skipped`.
  *
  *   npm test -- test/unit/journal            only these files or folders
  *   npm test -- --grep "torn tail"           passed to mocha
  *   npm test -- --times                      with the files that took longest
- *   npm test -- --save-times                 updates test/file-seconds.json, by which the longest files start first
+ *   npm test -- --save-times                 writes the files' times and budgets to test/budgets.json
  */
 import { refuseUnsuitableNode } from '../bin/node-version.js'
 
@@ -15,34 +15,33 @@ test(process.argv.slice(2))
 async function test(allArgs) {
   const { prepare, root } = await import('./prepare.mjs')
   const runner = await import('./run-mocha.mjs')
-  const { runInLanes, countLine, failureSummary, findTests, leftOutNote, quickSuites } = runner
-  const { readdirSync, readFileSync } = await import('node:fs')
+  const { runInLanes, endingLines, findTests, leftOutNote } = runner
+  const { existsSync, readdirSync, readFileSync } = await import('node:fs')
   const argv = allArgs.filter((arg) => arg !== '--times' && arg !== '--save-times')
-  const isCompat = argv.includes('--compat')
   const paths = argv.filter((arg) => arg.startsWith('test/'))
-  const mochaArgs = argv.filter((arg) => arg !== '--compat' && !arg.startsWith('test/'))
+  const mochaArgs = argv.filter((arg) => !arg.startsWith('test/'))
   prepare(['dist', 'build'])
-  const specs = findTests(paths.length > 0 ? paths : isCompat ? ['test/compat'] : quickSuites.map((s) => `test/${s}`))
-  if (specs.length === 0 && isCompat) {
-    console.log('There are no tests in test/compat yet.')
-    return
-  }
+  const { sourceOf } = await import('../build/tools/tests/file-groups.js')
+  const { isQuick } = await import('../build/tools/tests/quick-tests.js')
+  const specs = paths.length > 0 ? findTests(paths) : findTests(['test']).filter((file) => isQuick(sourceOf(file)))
   const { mistakeIn } = await import('../build/tools/tests/arguments.js')
   const mistake = mistakeIn(paths, mochaArgs, (path) => findTests([path]).length > 0)
   if (mistake !== undefined) return fail(mistake)
   if (specs.length === 0) return fail('no test found in test/')
   const results = await runInLanes({ specs, args: mochaArgs })
   if (results.passed + results.failed + results.skipped === 0) return fail(`no test matches ${mochaArgs.join(' ')}`)
-  if (allArgs.includes('--save-times')) await runner.saveTimes(results)
+  const { overrunLines, readBudgets, saveBudgets } = await import('../build/tools/tests/budgets.js')
+  if (allArgs.includes('--save-times')) {
+    saveBudgets(results.times, (name) => !name.startsWith('test/') || existsSync(`${root}/${name}`))
+  }
   console.log(await runner.describeTimes(results, allArgs.includes('--times') ? 'files' : 'suites'))
-  for (const line of runner.skipLines(results)) console.log(line)
-  if (!isCompat && paths.length === 0) {
+  for (const line of overrunLines(readBudgets(), results.times)) console.log(line)
+  if (paths.length === 0) {
     const entries = readdirSync(`${root}/test`, { withFileTypes: true })
     const folders = entries.filter((entry) => entry.isDirectory()).map(({ name }) => name)
     console.log(leftOutNote(folders, JSON.parse(readFileSync(`${root}/package.json`, 'utf8')).scripts))
   }
-  if (results.failed > 0) console.log(`\n${failureSummary(results)}\n`)
-  console.log(countLine(results))
+  console.log(endingLines(results).join('\n'))
   process.exitCode = results.failed === 0 ? 0 : 1
 }
 

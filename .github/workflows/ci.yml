@@ -1,5 +1,5 @@
-# Runs the parts of tools/ci/part-table.ts as parallel jobs. A push or a pull request runs what it can affect; the
-# nightly run and a release tag run everything.
+# Runs the gate for a push or a pull request. Every night, for a release tag and on request, it runs all the parts of
+# tools/ci/part-table.ts as parallel jobs, with new seeds.
 name: ci
 
 on:
@@ -15,50 +15,43 @@ permissions:
   contents: read
 
 concurrency:
-  # Each push to main has a group of its own: it checks only its own changes, so a later push must not replace it.
   group: ci-${{ github.event_name }}-${{ github.event.pull_request.number || github.run_id }}
   cancel-in-progress: true
 
 jobs:
   plan:
     runs-on: ubuntu-24.04
-    timeout-minutes: 10
+    timeout-minutes: 5
     outputs:
-      scope: ${{ steps.plan.outputs.scope }}
-      jobs: ${{ steps.plan.outputs.jobs }}
+      options: ${{ steps.plan.outputs.options }}
+      parts: ${{ steps.plan.outputs.parts }}
     steps:
-      - uses: actions/checkout@11bd71901bbe5b1630ceea73d27597364c9af683 # v4.2.2
-        with:
-          persist-credentials: false
-          fetch-depth: 0
-      - uses: actions/setup-node@49933ea5288caeca8642d1e84afbd3f7d6820020 # v4.4.0
-        with:
-          node-version: 26
-          cache: npm
       - id: plan
         env:
-          BASE: ${{ github.event.pull_request.base.sha || github.event.before }}
-        # Scheduled and manual runs have no base, and a forced push may have lost it.
+          ALL: >-
+            ["gate", "slow", "browser", "kafka", "ecosystem", "connect", "engines", "archive", "cluster", "simulations",
+            "canaries", "chaos", "sdk-go", "sdk-java", "sdk-python", "sdk-rust", "sdk-together", "containers",
+            "packages", "speed"]
         run: |
-          scope=--all
-          if [ "$GITHUB_REF_TYPE" != tag ] && git merge-base "$BASE" HEAD >/dev/null 2>&1; then scope="--since=$BASE"; fi
-          jobs=$(.ci/run --list-jobs "$scope")
-          printf 'scope=%s\njobs=%s\n' "$scope" "$jobs" >>"$GITHUB_OUTPUT"
+          case "$GITHUB_EVENT_NAME $GITHUB_REF_TYPE" in
+            'push branch' | pull_request*) echo 'parts=["gate"]' ;;
+            *) printf 'options=--all\nparts=%s\n' "$ALL" ;;
+          esac >>"$GITHUB_OUTPUT"
 
   run:
-    name: ${{ matrix.job }}
+    name: ${{ matrix.part }}
     needs: plan
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     strategy:
       fail-fast: false
       matrix:
-        job: ${{ fromJSON(needs.plan.outputs.jobs) }}
+        part: ${{ fromJSON(needs.plan.outputs.parts) }}
     steps:
       - uses: actions/checkout@11bd71901bbe5b1630ceea73d27597364c9af683 # v4.2.2
         with:
           persist-credentials: false
-          # --since needs the base, and the benchmark gate builds earlier releases.
+          # The tests of upgrades and the benchmarks build earlier releases.
           fetch-depth: 0
       - uses: actions/setup-node@49933ea5288caeca8642d1e84afbd3f7d6820020 # v4.4.0
         with:
@@ -75,6 +68,12 @@ jobs:
         with:
           distribution: temurin
           java-version: 25
+      # Each folder in the cache is named after the versions that it holds, so an older cache is safe to use.
+      - uses: actions/cache@5a3ec84eff668545956fd18022155c47e93e2684 # v4.2.3
+        with:
+          path: ~/.cache/streambus
+          key: downloads-${{ matrix.part }}-${{ hashFiles('**/pom.xml', '**/go.sum', '**/requirements.txt', '**/package.json', '**/Cargo.lock') }}
+          restore-keys: downloads-${{ matrix.part }}-
       - name: Install Maven and Rust
         run: |
           mvn --batch-mode --quiet dependency:copy -DoutputDirectory="$RUNNER_TEMP" \
@@ -85,8 +84,9 @@ jobs:
           printf 'RUSTUP_HOME=%s\nRUSTUP_TOOLCHAIN=1.100\n' "$(rustup show home)" >>"$GITHUB_ENV"
       # As root, .ci/run installs the programs that it needs, and tests can create namespaces and mount file systems.
       - env:
-          JOB: ${{ matrix.job }}
-          SCOPE: ${{ needs.plan.outputs.scope }}
+          PART: ${{ matrix.part }}
+          OPTIONS: ${{ needs.plan.outputs.options }}
         run: |
           "$CONDA/bin/conda" create --yes --prefix "$RUNNER_TEMP/mamba" --override-channels --channel conda-forge micromamba=2.9.0
-          sudo --preserve-env env "PATH=$PATH:$RUNNER_TEMP/mamba/bin" .ci/run --job "$JOB" "$SCOPE"
+          sudo --preserve-env env "PATH=$PATH:$RUNNER_TEMP/mamba/bin" "XDG_CACHE_HOME=$HOME/.cache" .ci/run ${OPTIONS:+"$OPTIONS"} "$PART"
+          if [ -d ~/.cache/streambus ]; then sudo chown -R "$USER" ~/.cache/streambus; fi

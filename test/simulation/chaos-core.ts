@@ -8,11 +8,11 @@ import { checkOptions, hasFlag, numberOption } from '../support/options.js'
 import { Random, seedOfRun } from '../../bench/support/random.js'
 import { runJournalHistory } from './journal-history.js'
 import { runLogHistory } from './log-history.js'
-import { budgetUsage, Seeds } from './seeds.js'
+import { regressionsUsage, Seeds } from './seeds.js'
 
 checkOptions(`npm run chaos -- core [options]: histories of a journal alone, and of a partition's log alone
   --histories N   how many of each (1000)
-  ${budgetUsage}, for each
+  ${regressionsUsage}
   --seed N        of the first one; each next one has the next (by chance)
   --journal-only  no histories of a log
   --log-only      no histories of a journal`)

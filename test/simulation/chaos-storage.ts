@@ -4,12 +4,12 @@
  */
 import { checkOptions, hasFlag, numberOption } from '../support/options.js'
 import { Random, seedOfRun } from '../../bench/support/random.js'
-import { budgetUsage, Seeds } from './seeds.js'
+import { regressionsUsage, Seeds } from './seeds.js'
 import { StorageHistory } from './storage-history.js'
 
 checkOptions(`npm run chaos -- storage [options]: the storage test's histories, many more of them
   --histories N   how many (1000)
-  ${budgetUsage}
+  ${regressionsUsage}
   --seed N        of the first one; each next one has the next (by chance)
   --errors        the disk also answers EIO and ENOSPC
   --churn         topics are made and deleted all the time

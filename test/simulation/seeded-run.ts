@@ -6,7 +6,7 @@ import { installNativeCrc32c } from '#workers/shared/native-crc32c.js'
 import { checkOptions, chosenOption, hasFlag, numberOption } from '../support/options.js'
 import { seedOfRun } from '../../bench/support/random.js'
 import { seedsToTry } from './canary-seeds.js'
-import { budgetUsage, Seeds } from './seeds.js'
+import { regressionsUsage, Seeds } from './seeds.js'
 
 export interface Simulation {
   /** Its name in tools/runs/run-table.ts. */
@@ -25,7 +25,7 @@ export async function runSeeds(simulation: Simulation): Promise<void> {
   checkOptions(`npm run simulate -- ${simulation.name} [options]: ${simulation.about}, once for each seed
   --seed N        the first seed (by chance; 1 with --canaries)
   --seeds N       how many (200)
-  ${budgetUsage}
+  ${regressionsUsage}
   --canaries      puts in each known mistake, and finds a seed that shows it
   --only NAME     one canary${simulation.moreOptions ?? ''}`)
   const seedCount = numberOption('--seeds', 200)

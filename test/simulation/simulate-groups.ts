@@ -9,12 +9,12 @@ import { groupCanaries, withGroupCanary } from './groups/group-canaries.js'
 import { type GroupHistory, runGroupHistory } from './groups/group-history.js'
 import { grpcCanaries } from './groups/grpc-canaries.js'
 import { kafkaCanaries } from './groups/kafka-canaries.js'
-import { budgetUsage, Seeds } from './seeds.js'
+import { regressionsUsage, Seeds } from './seeds.js'
 
 checkOptions(`npm run simulate -- groups [options]: the coordinator of consumer groups, once for each seed
   --seed N        the first seed (by chance; 1 with --canaries)
   --seeds N       how many (1000)
-  ${budgetUsage}
+  ${regressionsUsage}
   --most N        ends after so many failing seeds (5)
   --kafka         with Kafka's members of both protocols beside our own
   --grpc          with members that brokers host for gRPC clients, often on two brokers at once

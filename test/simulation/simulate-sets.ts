@@ -5,7 +5,7 @@
 import { installNativeCrc32c } from '#workers/shared/native-crc32c.js'
 import { checkOptions, hasFlag, numberOption } from '../support/options.js'
 import { seedOfRun } from '../../bench/support/random.js'
-import { budgetUsage, Seeds } from './seeds.js'
+import { regressionsUsage, Seeds } from './seeds.js'
 import { clockCanaries } from './sets/clock-canaries.js'
 import { runClockHistory } from './sets/clock-history.js'
 import { findSetCanary, setCanaries } from './sets/set-canaries.js'
@@ -14,7 +14,7 @@ import { runSetHistory, type SetHistoryCounts } from './sets/set-history.js'
 checkOptions(`npm run simulate -- sets [options]: replica sets on three to five brokers, once for each seed
   --seed N        the first seed (by chance; 1 with --canaries)
   --seeds N       how many (200)
-  ${budgetUsage}
+  ${regressionsUsage}
   --most N        ends after so many failing seeds (5)
   --clocks        histories with wrong clocks, in place of the other faults
   --canaries      puts in each known mistake, and finds a seed that shows it`)

@@ -12,12 +12,12 @@ import { type Canary, canaries, canaryNamed } from './canaries.js'
 import { realNowMs } from './globals.js'
 import { faultKinds } from './plan.js'
 import { type Failure, firstFailure, neededFaults, runSeed, type SeedOptions } from './run-seed.js'
-import { budgetUsage, Seeds } from './seeds.js'
+import { regressionsUsage, Seeds } from './seeds.js'
 
 const usage = `npm run simulate -- [options]: a whole broker in one thread, once for each seed
   --seed N              the first seed; without --seeds that one alone (without it: by chance)
   --seeds N             how many (1000; 2000 for --canaries)
-  ${budgetUsage.replace('N ', 'N       ')}
+  ${regressionsUsage.replace('s   ', 's         ')}
   --without KIND,KIND   leaves kinds of fault out, of:
                         ${faultKinds.join(', ')}
   --canary NAME         puts a mistake in; test/simulation/README.md has their names
@@ -31,8 +31,7 @@ const usage = `npm run simulate -- [options]: a whole broker in one thread, once
 const isChild = hasFlag('--child')
 if (!isChild) checkOptions(usage)
 
-const hasBudget = hasFlag('--seconds')
-const isReplay = hasFlag('--seed') && !hasFlag('--seeds') && !hasBudget
+const isReplay = hasFlag('--seed') && !hasFlag('--seeds')
 const firstSeed = numberOption('--seed', hasFlag('--canaries') ? 1 : seedOfRun())
 const seedCount = numberOption('--seeds', isReplay ? 1 : hasFlag('--canaries') ? 2000 : 1000)
 const shownEvents = numberOption('--events', 40)
@@ -111,7 +110,7 @@ function inChild(first: number, count: number): Promise<Sum> {
 }
 
 async function runInProcesses(): Promise<Sum> {
-  if (processCount === 1 || hasBudget) return runAll(firstSeed, seedCount)
+  if (processCount === 1) return runAll(firstSeed, seedCount)
   const part = Math.ceil(seedCount / processCount)
   const starts = Array.from({ length: processCount }, (_, index) => index * part)
   const sums = await Promise.all(

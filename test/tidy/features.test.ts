@@ -1,8 +1,9 @@
 /**
- * Every feature that the README advertises has a test in `npm test`, as the table in test/README.md says.
+ * Every feature that the README advertises has a test in the gate, as the table in test/README.md says.
  * Runs on: the test process.
  */
 import { expect } from 'chai'
+import { gate } from '../../tools/ci/part-table.js'
 import { exists, readText } from './source-tree.js'
 
 const sectionOf = (page: string, title: string): string => readText(page).split(`\n## ${title}\n`)[1].split('\n## ')[0]
@@ -21,8 +22,10 @@ describe("the README's features", () => {
     expect(pages.filter((page) => !table.includes(`(../${page})`))).to.deep.equal([])
   })
 
-  it('each have a quick test, and the table names only files that exist', () => {
-    expect(rows.filter((row) => !/^ `(unit|scenario)\//.test(row.split('|')[2]))).to.deep.equal([])
-    expect(allOf(table, /`(\S+\.test\.ts)`/g).filter((file) => !exists(`test/${file}`))).to.deep.equal([])
+  it('each have a test that the gate runs', () => {
+    const filePattern = /`(\S+\.test\.ts)`/g
+    const isInGate = (file: string) => gate.tests.some((path) => `${file}/`.startsWith(`${path}/`))
+    expect(rows.filter((row) => allOf(row, filePattern).length === 0)).to.deep.equal([])
+    expect(allOf(table, filePattern).filter((file) => !exists(`test/${file}`) || !isInGate(file))).to.deep.equal([])
   })
 })

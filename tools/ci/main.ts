@@ -1,73 +1,63 @@
 /**
  * The program behind `.ci/run`, which has installed and built everything before it starts this.
  */
-import { resolve } from 'node:path'
-import { fileURLToPath } from 'node:url'
+import { randomInt } from 'node:crypto'
+import { existsSync, mkdirSync, rmSync } from 'node:fs'
+import { join, resolve } from 'node:path'
 import { parseArgs } from 'node:util'
-import { changedPaths } from './changed-paths.js'
-import { parts } from './part-table.js'
-import { describeEnding, describeSelection, hasPassed } from './report.js'
-import { commandsOf, runSteps } from './run-steps.js'
-import { selectParts, type Verdict } from './select-parts.js'
+import { readBudgets, saveBudgets } from '../tests/budgets.js'
+import { schedule } from '../tests/scheduler.js'
+import { commandsOf, gate, type Part, parts } from './part-table.js'
+import { describeEnding, hasPassed, timesOf } from './report.js'
+import { Steps } from './steps.js'
 
-const root = resolve(fileURLToPath(import.meta.url), '../../../..')
-const partNames = parts.map(({ name }) => name)
-const jobNames = [...new Set(parts.map(({ job }) => job))]
+const root = resolve(import.meta.dirname, '../../..')
+const partNames = Object.keys(parts).join(', ')
 
-const usage = `.ci/run [options] [PART...]: runs the tests, the static checks, and the parts that a change can affect
-  --since REF   compares with the merge base of REF (default: the upstream branch)
-  --all         runs every part, as before a release, and fails if a test is skipped for want of a program or root
-  --job NAME    runs only what belongs to one hosted job: ${jobNames.join(', ')}
-  --list        prints the parts that would run, with their commands
-  --list-jobs   prints the hosted jobs that have something to run, as JSON
-  PART          runs only the named parts, also with --all: ${partNames.join(', ')}`
+const usage = `.ci/run [options] [PART...]: runs the gate, with fixed seeds
+  --all         runs the long stage too, with new seeds; a test that is skipped for want of a program or root fails it
+  PART          runs only these parts, also with --all: ${partNames}
+  --list        prints what would run
+  --save-times  writes the times and budgets of the steps that ran to test/budgets.json`
 
-const options = {
-  since: { type: 'string' },
-  all: { type: 'boolean' },
-  job: { type: 'string' },
-  list: { type: 'boolean' },
-  'list-jobs': { type: 'boolean' },
-  help: { type: 'boolean' },
-} as const
-const optionNames = Object.keys(options).map((name) => `--${name}`)
+const flag = { type: 'boolean' } as const
+const options = { all: flag, list: flag, 'save-times': flag, help: flag }
 
-function requireKnown(kind: string, name: string, known: readonly string[]): void {
-  if (!known.includes(name)) throw new Error(`there is no ${kind} "${name}"; use ${known.join(', ')}`)
-}
-
-function selectNamed(names: readonly string[]): Verdict[] {
-  for (const name of names) requireKnown('part', name, partNames)
-  return parts.map((part) => {
-    const isSelected = names.includes(part.name)
-    return { part, isSelected, reason: isSelected ? 'it was named' : 'it was not named' }
-  })
+function partNamed(name: string): Part {
+  if (!Object.hasOwn(parts, name)) throw new Error(`there is no part "${name}"; use ${partNames}`)
+  return parts[name]!
 }
 
 async function main(): Promise<void> {
-  for (const token of parseArgs({ options, strict: false, tokens: true }).tokens) {
-    if (token.kind === 'option') requireKnown('option', token.rawName, optionNames)
-  }
   const { values, positionals } = parseArgs({ options, allowPositionals: true })
   if (values.help) return console.log(usage)
-  if (values.job !== undefined) requireKnown('job', values.job, jobNames)
-  const verdicts = (
-    positionals.length > 0
-      ? selectNamed(positionals)
-      : selectParts(values.all ? 'all' : changedPaths(root, values.since))
-  ).filter(({ part }) => values.job === undefined || part.job === values.job)
-  const selected = verdicts.filter(({ isSelected }) => isSelected).map(({ part }) => part)
-  if (values['list-jobs']) return console.log(JSON.stringify([...new Set(selected.map(({ job }) => job))]))
-
-  console.log(describeSelection(verdicts).join('\n'))
+  const names = positionals.length > 0 ? positionals : values.all ? Object.keys(parts) : ['gate']
+  const selected = [...new Set(names)].map(partNamed)
+  const first = selected.includes(gate) ? ['npm test'] : []
   if (values.list) {
-    for (const part of selected) console.log([`${part.name}:`, ...commandsOf([part])].join('\n  '))
-    return
+    const tests = selected.flatMap((part) => part.tests ?? []).map((path) => `npm test -- test/${path}`)
+    return console.log([...first, ...tests, ...selected.flatMap(commandsOf)].join('\n'))
   }
-  const outcomes = await runSteps(root, selected)
-  const leftOut = verdicts.filter(({ isSelected }) => !isSelected)
+
+  const seed = (process.env['STREAMBUS_SEED'] ??= String(values.all ? randomInt(1e9) : 1))
+  // Everything is built already, and another build would replace the files of the steps that are running.
+  process.env['CI_PREPARED_CLONE'] = root
+  const logFolder = join(root, 'build/ci-logs')
+  rmSync(logFolder, { recursive: true, force: true })
+  mkdirSync(logFolder, { recursive: true })
+  console.log(`Running ${names.join(', ')} with STREAMBUS_SEED=${seed}. Running steps write to ${logFolder}.`)
+  const budgets = readBudgets()
+  const steps = new Steps(root, logFolder, budgets)
+  // `npm test` fills the machine by itself, with the same scheduler.
+  const outcomes = await Promise.all(first.map((command) => steps.runCommand(command)))
+  outcomes.push(...(await schedule(steps.of(selected))))
+
+  if (values['save-times']) {
+    const commands = ['npm test', ...Object.values(parts).flatMap(commandsOf)]
+    saveBudgets(timesOf(outcomes), (name) => commands.includes(name) || existsSync(join(root, name)))
+  }
   const seconds = Math.round(process.uptime()) + Number(process.env['CI_SETUP_SECONDS'] ?? 0)
-  const ending = { outcomes, leftOut, seconds, allowsSkips: values.all !== true }
+  const ending = { outcomes, budgets, seconds, seed, allowsSkips: values.all !== true }
   console.log(describeEnding(ending).join('\n'))
   process.exitCode = hasPassed(ending) ? 0 : 1
 }

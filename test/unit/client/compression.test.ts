@@ -11,7 +11,7 @@ import { xerialBlocks, xerialFrame } from '#core/storage/log/xerial.js'
 import { type Client, connect } from '#src/client/index.js'
 import { nodePacker } from '#src/client/platform/node-packers.js'
 import { FakeBroker } from '../../support/fake-broker.js'
-import { Random, seedOfRun } from '../../../bench/support/random.js'
+import { Random } from '../../../bench/support/random.js'
 
 const names = ['gzip', 'snappy', 'lz4', 'zstd'] as const
 const MiB = 1024 * 1024
@@ -35,7 +35,7 @@ describe('compression', () => {
         const unpacked = unpack(pack(given), 10 * MiB)
         expect(Buffer.compare(unpacked!, given)).to.equal(0)
       })
-      await fc.assert(property, { numRuns: 30, seed: seedOfRun() })
+      await fc.assert(property, { numRuns: 30 })
     })
 
     it(`${name} unpacks no more than is allowed`, () => {
@@ -59,7 +59,7 @@ describe('compression', () => {
           expect((error as Error).name).to.not.equal('AssertionError')
         }
       })
-      await fc.assert(property, { numRuns: 200, seed: seedOfRun() })
+      await fc.assert(property, { numRuns: 200 })
     })
   }
 

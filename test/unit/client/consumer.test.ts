@@ -16,7 +16,6 @@ import {
   type ConsumerOptions,
 } from '#src/client/index.js'
 import { FakeBroker } from '../../support/fake-broker.js'
-import { seedOfRun } from '../../../bench/support/random.js'
 
 async function failureOf(promise: Promise<unknown>): Promise<Error> {
   try {
@@ -572,6 +571,6 @@ describe('consumer', () => {
       else for await (const record of consumer.records()) await take(record)
       expect(consumer.positions()).to.deep.equal({ 0: 60, 1: 60, 2: 60 })
     })
-    await fc.assert(property, { numRuns: 40, seed: seedOfRun() })
+    await fc.assert(property, { numRuns: 40 })
   })
 })

@@ -6,7 +6,6 @@ import { expect } from 'chai'
 import * as fc from 'fast-check'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { checkStartPoint, millisecondsAgo, type StartPoint, startOffsets } from '#src/client/start-point.js'
-import { seedOfRun } from '../../../bench/support/random.js'
 
 /** Partitions in memory: the times of their records in order, after `first` offsets that are deleted. */
 interface Log {
@@ -104,7 +103,7 @@ describe('start point', () => {
       expect(kept).to.have.length(Math.min(last, total))
       if (kept.length > 0) expect(Math.max(-1, ...omitted)).to.be.at.most(Math.min(...kept))
     })
-    await fc.assert(property, { numRuns: 300, seed: seedOfRun() })
+    await fc.assert(property, { numRuns: 300 })
   })
 
   it('finds the last n among years of records with few questions', async () => {

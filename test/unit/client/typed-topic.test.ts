@@ -21,7 +21,6 @@ import {
   traceContextOf,
 } from '#src/client/index.js'
 import { FakeBroker } from '../../support/fake-broker.js'
-import { seedOfRun } from '../../../bench/support/random.js'
 
 interface Flight {
   readonly from: string
@@ -61,7 +60,7 @@ describe('codecs', () => {
         const decoded: unknown = codec.decode(typeof made === 'string' ? Buffer.from(made) : made)
         expect(decoded).to.deep.equal(value)
       })
-      await fc.assert(property, { numRuns: 100, seed: seedOfRun(), examples: name === 'json' ? [[-0]] : [] })
+      await fc.assert(property, { numRuns: 100, examples: name === 'json' ? [[-0]] : [] })
     })
   }
 

@@ -10,7 +10,6 @@ import { RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'
 import { RecordCheck } from '#core/storage/log/record-check.js'
 import { anyText } from '../../support/any-text.js'
 import { batchAround, faultyPlainBatches, type RawRecord, recordsOf } from '../../support/faulty-batches.js'
-import { seedOfRun } from '../../../bench/support/random.js'
 
 const check = new RecordCheck()
 
@@ -73,7 +72,7 @@ describe('the check of records', () => {
       expect(baseTimestamp + check.largestDelta).to.equal(maxTimestamp)
       expect(baseTimestamp + check.minDelta).to.equal(Math.min(...records.map(([, , timeMs]) => timeMs)))
     })
-    await fc.assert(property, { seed: seedOfRun(), numRuns: 200 })
+    await fc.assert(property, { numRuns: 200 })
   })
 
   it('passes 10,000 headers, and ends early after many', () => {
@@ -116,7 +115,7 @@ describe('the check of records', () => {
       passedCount++
       expect(readTimes(bytes)).to.have.length(3)
     })
-    await fc.assert(property, { seed: seedOfRun(), numRuns: 5000 })
+    await fc.assert(property, { numRuns: 5000 })
     expect(passedCount).to.be.above(100)
   })
 })
@@ -158,6 +157,6 @@ describe('isUtf8', () => {
     const property = fc.property(bytes, (some) => {
       expect(isUtf8(some, 0, some.length)).to.equal(isDecoded(some))
     })
-    await fc.assert(property, { seed: seedOfRun(), numRuns: 5000 })
+    await fc.assert(property, { numRuns: 5000 })
   })
 })

@@ -7,7 +7,7 @@ import { idsBelow } from '#src/operator/cluster/addresses.js'
 import { assertSafe } from '#src/operator/cluster/invariants.js'
 import { nextStep } from '#src/operator/cluster/next-step.js'
 import { awaitsRestore } from '#src/operator/cluster/restore-steps.js'
-import { Random } from '../../../bench/support/random.js'
+import { Random, seedOfRun } from '../../../bench/support/random.js'
 import { ModelCluster, textOf } from './model-cluster.js'
 
 describe("the operator's next step", () => {
@@ -172,8 +172,8 @@ describe("the operator's next step", () => {
   }
 
   it('reaches the last spec safely, through seeded changes, crashes and its own deaths', () => {
-    const given = process.env['STREAMBUS_SEED']
-    for (const seed of given ? [Number(given)] : idsBelow(process.env['STREAMBUS_LONG'] ? 20_000 : 40)) {
+    const first = seedOfRun()
+    for (const seed of idsBelow(process.env['STREAMBUS_LONG'] ? 20_000 : 40).map((index) => first + index)) {
       expect(() => runHistory(new Random(seed)), `STREAMBUS_SEED=${seed} npm test -- test/unit/operator`).not.to.throw()
     }
   })

@@ -58,7 +58,7 @@ describe('the note on what was left out', () => {
     // The tool is JavaScript and has no declarations.
     const tool = (await import(`${root}/tools/run-mocha.mjs`)) as RunMocha
     const scripts = { chaos: '', docs: '', 'test:kafka': '', 'test:slow': 'node tools/test.mjs test/docs test/slow' }
-    const note = tool.leftOutNote(['chaos', 'docs', 'kafka', 'new', 'support', 'unit'], scripts)
+    const note = tool.leftOutNote(['chaos', 'docs', 'kafka', 'new', 'support', 'tidy'], scripts)
     expect(note.split('\n').slice(1)).to.deep.equal([
       '  test/chaos  npm run chaos',
       '  test/docs   npm run test:slow',
