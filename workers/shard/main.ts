@@ -57,6 +57,7 @@ try {
   await run(new ShardThread(settings, await loadDisk(settings), port, tuning, replication))
   port.say({ kind: 'stopped' })
 } catch (error) {
-  const { code, message, remedy } = StreamBusError.from(error)
-  port.say({ kind: 'fatal', code, remedy, message: `${message}${error instanceof Error ? `\n${error.stack}` : ''}` })
+  const { name, code, message, remedy } = StreamBusError.from(error)
+  const stack = name === 'UNKNOWN_SERVER_ERROR' && error instanceof Error ? `\n${error.stack}` : ''
+  port.say({ kind: 'fatal', code, remedy, message: `${message}${stack}` })
 }
