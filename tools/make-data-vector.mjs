@@ -15,17 +15,15 @@ import { gzipSync } from 'node:zlib'
 import { root } from './prepare.mjs'
 
 const target = join(root, 'test/vectors/data-v1')
-const { BrokerProcess, freePort } = await import(join(root, 'build/test/chaos/broker-process.js'))
+const { startBrokerProcess } = await import(join(root, 'build/test/support/broker-processes.js'))
 const { connect } = await import(join(root, 'build/src/client/index.js'))
 
 const folder = mkdtempSync(join(tmpdir(), 'streambus-vector-'))
 const dataFolder = join(folder, 'data')
-const port = await freePort()
 
 async function withBroker(act, end) {
-  const broker = new BrokerProcess({ dataFolder, port, shards: 2, journalMemoryBytes: 4 << 20 })
-  await broker.ready
-  const client = await connect({ server: `127.0.0.1:${port}` })
+  const broker = await startBrokerProcess({ dataFolder, shards: 2, journalMemoryBytes: 4 << 20 })
+  const client = await connect(broker.server)
   await act(client)
   await client.close()
   await broker[end]()

@@ -3,13 +3,12 @@
  * Runs on: the test process, with brokers in it and one as a process. Touches: temporary folders, loopback.
  */
 import { writeFileSync } from 'node:fs'
-import { fileURLToPath } from 'node:url'
 import { expect } from 'chai'
 import { forEachBatch } from '#core/storage/log/record-batch.js'
 import { Api, readListTopicsResponse, writeListTopicsRequest } from '#core/wire/protocol/codecs.generated.js'
 import type { Broker } from '#src/broker/start-broker.js'
 import { connect } from '#src/client/index.js'
-import { BrokerProcess } from '../chaos/broker-process.js'
+import { startBrokerProcess } from '../support/broker-processes.js'
 import { ArchivedBroker, ArchiveStage, failureOf, numbered, tiered } from '../support/archive-fixture.js'
 import { TestCluster, until } from '../support/cluster-fixture.js'
 import { KafkaClient } from '../support/kafka-client.js'
@@ -122,10 +121,8 @@ describe('archived records', () => {
   it('do not expire when the clock has just been set ahead by less than an hour', async () => {
     const clockFile = `${stage.folder}/clock`
     const places = { dataFolder: `${stage.folder}/set`, archiveUrl: `${stage.folder}/set-archive` }
-    const small = { port: 0, journalMemoryBytes: 4 << 20, shards: 1, pinShards: false, retentionCheckIntervalMs: 20 }
-    const preload = ['--import', fileURLToPath(new URL('../support/shifted-clock.js', import.meta.url))]
-    const child = new BrokerProcess({ ...places, ...small }, { STREAMBUS_TEST_CLOCK: clockFile }, [], preload)
-    await child.ready
+    const small = { journalMemoryBytes: 4 << 20, shards: 1, pinShards: false, retentionCheckIntervalMs: 20 }
+    const child = await startBrokerProcess({ ...places, ...small }, { clockFile })
     const set = new ArchivedBroker(places, await connect({ server: child.server }), [])
     try {
       await set.admin.createTopic({ name: 'clicks', configs: { ...tiered, 'retention.ms': String(hourMs / 4) } })

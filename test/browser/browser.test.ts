@@ -12,7 +12,7 @@ import type { Browser, BrowserContext, Page } from 'playwright-core'
 import type * as Streambus from '#src/client/index.js'
 import { type Client, connect } from '#src/client/index.js'
 import { freePort } from '#src/tools/bench/free-port.js'
-import { BrokerProcess } from '../chaos/broker-process.js'
+import { type LocalBroker, startBrokerProcess } from '../support/broker-processes.js'
 import { FakeBroker } from '../support/fake-broker.js'
 import { TcpProxy } from '../support/tcp-proxy.js'
 import { chromiumPath, launchChromium, TestSite } from './chromium.js'
@@ -33,19 +33,11 @@ describe('the client in Chromium', () => {
   let folder: string
   let port: number
   let server: string
-  let broker: BrokerProcess
+  let broker: LocalBroker
   let context: BrowserContext
   let page: Page
   let errors: Error[]
   let node: Client
-
-  const startBroker = () =>
-    new BrokerProcess({
-      dataFolder: join(folder, 'data'),
-      port,
-      shards: 1,
-      journalMemoryBytes: 4 << 20,
-    })
 
   before(async function () {
     if (chromiumPath === undefined) {
@@ -56,9 +48,13 @@ describe('the client in Chromium', () => {
     site = await TestSite.start()
     port = await freePort()
     server = `127.0.0.1:${port}`
-    broker = startBroker()
+    broker = await startBrokerProcess({
+      dataFolder: join(folder, 'data'),
+      port,
+      shards: 1,
+      journalMemoryBytes: 4 << 20,
+    })
     browser = await launchChromium()
-    await broker.ready
     node = await connect({ server })
   })
 
@@ -281,8 +277,7 @@ describe('the client in Chromium', () => {
     const sending = produceInPage('killed', 1000, 1000)
     await broker.kill()
     await sending
-    broker = startBroker()
-    await broker.ready
+    await broker.start()
     await produceInPage('killed', 2000, 100)
     const { offsets, texts, states } = await finishStream()
     expect(offsets).to.deep.equal(numbersTo(2100))

@@ -10,7 +10,7 @@ import { expect } from 'chai'
 import { createToken } from '#src/broker/gateway/token-hashing.js'
 import { connect, startBroker } from '#src/index.js'
 import { freePort } from '#src/tools/bench/free-port.js'
-import { BrokerProcess } from '../chaos/broker-process.js'
+import { startBrokerProcess } from '../support/broker-processes.js'
 import { newTrace } from '../support/tracing.js'
 import { chromiumPath } from './chromium.js'
 import { ConsoleRoom, smallBroker } from './console-room.js'
@@ -456,8 +456,7 @@ describe('a topic in the console', () => {
   it('goes on where it was when the broker is killed and started again: nothing missing, nothing twice', async () => {
     const folder = mkdtempSync(join(tmpdir(), 'streambus-console-'))
     const port = await freePort()
-    const start = () => new BrokerProcess({ dataFolder: folder, port, shards: 1, journalMemoryBytes: 4 << 20 })
-    let process = start()
+    const process = await startBrokerProcess({ dataFolder: folder, port, shards: 1, journalMemoryBytes: 4 << 20 })
     let number = 0
     const produce = async (count: number) => {
       const own = await connect({ server: `127.0.0.1:${port}` })
@@ -468,7 +467,6 @@ describe('a topic in the console', () => {
       await own.close()
     }
     try {
-      await process.ready
       await produce(12)
       await room.open('/topics/trips', port)
       await rows('no. 11.').waitFor()
@@ -482,8 +480,7 @@ describe('a topic in the console', () => {
       expect(await rows('no. 11.').count()).to.equal(1)
       await room.page.fill('#filter', '')
       await room.press('Enter')
-      process = start()
-      await process.ready
+      await process.start()
       await produce(5)
       // The partitions catch up in any order.
       for (let each = 0; each < number; each++) await rows(`no. ${each}.`).waitFor()

@@ -12,7 +12,7 @@ import { TopicList } from '#core/frontend/figures/topic-list.js'
 import { createToken } from '#src/broker/gateway/token-hashing.js'
 import { connect, startBroker } from '#src/index.js'
 import { freePort } from '#src/tools/bench/free-port.js'
-import { BrokerProcess } from '../chaos/broker-process.js'
+import { startBrokerProcess } from '../support/broker-processes.js'
 import { chromiumPath } from './chromium.js'
 import { ConsoleRoom, smallBroker } from './console-room.js'
 
@@ -388,18 +388,15 @@ describe('the console', function () {
   it('says since when the broker is gone, and goes on when it is back', async () => {
     const folder = mkdtempSync(join(tmpdir(), 'streambus-console-'))
     const port = await freePort()
-    const start = () => new BrokerProcess({ dataFolder: folder, port, shards: 1, journalMemoryBytes: 4 << 20 })
-    let process = start()
+    const process = await startBrokerProcess({ dataFolder: folder, port, shards: 1, journalMemoryBytes: 4 << 20 })
     try {
-      await process.ready
       await room.open('/settings', port)
       await room.see('Live')
       await process.kill()
       await room.see(`127.0.0.1:${port} has not answered since`)
       await room.see('Offline')
       await room.expectAccessible('offline')
-      process = start()
-      await process.ready
+      await process.start()
       await room.see('Live')
       await room.page.locator('.alert p').waitFor({ state: 'detached' })
     } finally {

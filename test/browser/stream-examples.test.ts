@@ -10,7 +10,7 @@ import { expect } from 'chai'
 import type { BrowserContext, Page } from 'playwright-core'
 import { freePort } from '#src/tools/bench/free-port.js'
 import { startBroker } from '#src/index.js'
-import { BrokerProcess } from '../chaos/broker-process.js'
+import { type LocalBroker, startBrokerProcess } from '../support/broker-processes.js'
 import { until } from '../support/cluster-fixture.js'
 import { signers, smallBroker, writeSigners } from '../support/stream-client-tools.js'
 import { chromiumPath, launchChromium } from './chromium.js'
@@ -20,7 +20,7 @@ describe('the examples for streams', () => {
   const cleanUps: (() => unknown)[] = []
   let folder: string
   let context: BrowserContext
-  let broker: BrokerProcess
+  let broker: LocalBroker
 
   before(async function () {
     if (chromiumPath === undefined) return this.skip()
@@ -32,16 +32,11 @@ describe('the examples for streams', () => {
       () => broker.kill(),
     )
     context = await browser.newContext({ viewport: { width: 860, height: 560 } })
-    await startProcess(await freePort())
+    broker = await startBrokerProcess({ ...smallBroker, dataFolder: `${folder}/data` })
   })
   after(async () => {
     for (const cleanUp of cleanUps.reverse()) await cleanUp()
   })
-
-  function startProcess(port: number): Promise<void> {
-    broker = new BrokerProcess({ ...smallBroker, port, dataFolder: `${folder}/data` })
-    return broker.ready
-  }
 
   async function open(url: string): Promise<Page> {
     const page = await context.newPage()
@@ -85,7 +80,7 @@ describe('the examples for streams', () => {
     app.type('\n'.repeat(5))
     await broker.kill()
     app.type('\n'.repeat(5))
-    await startProcess(broker.port)
+    await broker.start()
     await shows(first, 'streaming', question, upTo(50))
     app.type('\n'.repeat(words.length - 50))
     for (const page of [first, second]) await shows(page, 'ready', question, whole)

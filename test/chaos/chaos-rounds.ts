@@ -5,11 +5,18 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { fileURLToPath } from 'node:url'
+import { setTimeout as pass } from 'node:timers/promises'
 import type { Random } from '../../bench/support/random.js'
-import { rollBack } from '../support/roll-back.js'
-import { freePort } from '#src/tools/bench/free-port.js'
-import { BrokerProcess } from './broker-process.js'
+import {
+  cachedProgram,
+  createBrokers,
+  cutPower,
+  kill,
+  type LocalBroker,
+  logOf,
+  stopCleanly,
+  warningsOf,
+} from '../support/broker-processes.js'
 import { Workload, type WorkloadFigures } from './workload.js'
 
 export interface RoundsOptions {
@@ -29,7 +36,6 @@ export interface RoundsOptions {
   readonly say?: (line: string) => void
 }
 
-const diskModule = fileURLToPath(new URL('../support/power-cut-disk.js', import.meta.url))
 const shardCounts = [3, 1, 2, 4]
 /** Only `ws` gives busy producers to the shards. */
 const frontEnds = ['auto', 'ws', 'ws']
@@ -47,35 +53,28 @@ export interface RoundsFigures extends WorkloadFigures {
 /** Throws with what was lost, and in which round; the data folder is removed only when all is well. */
 export async function runRounds(options: RoundsOptions): Promise<RoundsFigures> {
   const folder = mkdtempSync(join(tmpdir(), 'streambus-chaos-'))
-  const run = new Rounds(options, folder, await freePort())
+  const powerCuts = options.cutsPower ? (options.withoutSync ? 'canary' : 'synced') : undefined
+  const config = { journalMemoryBytes: 4 << 20, retentionCheckIntervalMs: 200 }
+  const { brokers } = await createBrokers({ folder, size: 1, config }, { program: [cachedProgram], powerCuts })
+  const run = new Rounds(options, brokers[0]!)
   try {
-    const figures = await runAndEnd(run)
+    const figures = await run.run().finally(() => run.end())
     rmSync(folder, { recursive: true })
     return figures
   } catch (error) {
     const text = error instanceof Error ? error.message : String(error)
+    const warnings = warningsOf(brokers[0]!).map((line) => `\n  the broker: ${line}`)
     // A canary is meant to fail: nobody looks into its folder.
     if (options.withoutSync === true) rmSync(folder, { recursive: true })
-    throw new Error(`round ${run.round}, data in ${folder}: ${text}${run.complaint}`, { cause: error })
-  }
-}
-
-async function runAndEnd(run: Rounds): Promise<RoundsFigures> {
-  try {
-    return await run.run()
-  } finally {
-    await run.end()
+    throw new Error(`round ${run.round}, data in ${folder}: ${text}${warnings.join('')}`, { cause: error })
   }
 }
 
 class Rounds {
   round = 0
   private readonly options: RoundsOptions
-  private readonly dataFolder: string
-  private readonly sideFile: string
-  private readonly port: number
   private readonly workload: Workload
-  private broker: BrokerProcess | undefined
+  private readonly broker: LocalBroker
   private killedStarts = 0
   private undoneBlocks = 0
   private undoneNames = 0
@@ -83,18 +82,10 @@ class Rounds {
   /** How long a start takes here: kills on the way are spread over it. */
   private startMs = 300
 
-  constructor(options: RoundsOptions, folder: string, port: number) {
+  constructor(options: RoundsOptions, broker: LocalBroker) {
     this.options = options
-    this.dataFolder = join(folder, 'data')
-    this.sideFile = join(folder, 'side')
-    this.port = port
-    this.workload = new Workload(`127.0.0.1:${port}`, options.random, options.partitions)
-  }
-
-  /** What the broker's last life warned of. */
-  get complaint(): string {
-    const lines = this.broker?.complaint.split('\n').filter((line) => /^(warn|error):/.test(line)) ?? []
-    return lines.map((line) => `\n  the broker: ${line}`).join('')
+    this.broker = broker
+    this.workload = new Workload(broker.server, options.random, options.partitions)
   }
 
   private say(line: string): void {
@@ -117,13 +108,12 @@ class Rounds {
       // Failed sends are allowed, and would leave nothing to verify.
       if (this.workload.figures.acknowledged === acknowledged) throw new Error('no record was acknowledged')
       await this.workload.verify()
-      if (this.broker!.complaint.includes('bytes that no journal holds')) this.bypassedStarts++
+      if (logOf(this.broker).includes('bytes that no journal holds')) this.bypassedStarts++
       if (this.round % deleteEvery === 0) await this.workload.deleteOld()
       this.say(JSON.stringify(this.figures))
     }
     await this.workload.close()
-    const code = await this.broker!.stop()
-    if (code !== 0) throw new Error(`the broker stopped with ${code}: ${this.broker!.complaint}`)
+    await stopCleanly(this.broker)
     return this.figures
   }
 
@@ -134,56 +124,30 @@ class Rounds {
 
   /** Some starts are killed on their way, so that recovery meets what a recovery left. */
   private async start(): Promise<void> {
+    const { round, broker } = this
     const { random } = this.options
-    while (this.round > 0 && random.chance(0.4)) {
-      this.broker = this.spawn()
+    const config = { shards: shardCounts[round % shardCounts.length]!, frontEnd: frontEnds[round % frontEnds.length] }
+    broker.overrides = { ...broker.overrides, config }
+    while (round > 0 && random.chance(0.4)) {
+      broker.start().catch(() => undefined)
       await pass(random.between(20, Math.ceil(this.startMs)))
       this.killedStarts++
       await this.die()
     }
     const startedMs = performance.now()
-    this.broker = this.spawn()
-    await this.broker.ready
+    await broker.start()
     this.startMs = performance.now() - startedMs
   }
 
-  private spawn(): BrokerProcess {
-    const { cutsPower, withoutSync } = this.options
-    const shards = shardCounts[this.round % shardCounts.length]!
-    const environment = cutsPower
-      ? { STREAMBUS_TEST_SIDE_FILE: this.sideFile, STREAMBUS_TEST_NO_DSYNC: withoutSync === true ? '1' : '0' }
-      : {}
-    return new BrokerProcess(
-      {
-        dataFolder: this.dataFolder,
-        port: this.port,
-        shards,
-        frontEnd: frontEnds[this.round % frontEnds.length],
-        journalMemoryBytes: 4 << 20,
-        retentionCheckIntervalMs: 200,
-        ...(cutsPower ? { diskModule } : {}),
-      },
-      environment,
-    )
-  }
-
   private async die(): Promise<void> {
-    await this.broker!.kill()
-    if (!this.options.cutsPower) return
-    const report = rollBack(this.sideFile, this.dataFolder, this.options.random)
+    if (!this.options.cutsPower) return kill(this.broker)
+    const report = await cutPower([this.broker], this.options.random)
     this.undoneBlocks += report.undoneBlocks
     this.undoneNames += report.undoneNames
   }
 
   async end(): Promise<void> {
-    try {
-      await this.workload.close()
-    } finally {
-      await this.broker?.kill()
-    }
+    await this.workload.close()
+    await kill(this.broker)
   }
-}
-
-function pass(durationMs: number): Promise<void> {
-  return new Promise((resolve) => setTimeout(resolve, durationMs))
 }

@@ -2,10 +2,9 @@
  * `npm run chaos -- compaction`: compaction loses no record and brings no key back, whenever it is interrupted.
  * Runs on: a process of its own.
  */
-import { randomInt } from 'node:crypto'
 import { compactionFaults, faultAtEveryCall } from '../simulation/compaction-faults.js'
 import { checkOptions, chosenOption, endWith, numberOption } from '../support/options.js'
-import { Random } from '../../bench/support/random.js'
+import { Random, seedOfRun } from '../../bench/support/random.js'
 import { CompactionRun } from './compaction-run.js'
 import { inFolder } from './in-folder.js'
 
@@ -15,7 +14,7 @@ checkOptions(`npm run chaos -- compaction [options]
   --rounds N     kills of real brokers: one alone with played power cuts, then three in a cluster (default 30)
   --seed N       (default: random)`)
 
-const seed = numberOption('--seed', randomInt(1e6))
+const seed = numberOption('--seed', seedOfRun())
 const nameOf = (fault: string): string => fault.replace(' ', '-')
 const chosen = compactionFaults.filter((fault) =>
   chosenOption('--fault', compactionFaults.map(nameOf)).includes(nameOf(fault)),

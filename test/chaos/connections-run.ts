@@ -4,7 +4,7 @@
  * Runs on: the process of a long run. Touches: a broker process, connections to it, a temporary folder.
  *
  * What must hold in each phase: the broker lives, the well-formed client is answered, and memory stays within what
- * docs/operating/operations.md says; at the end no handle is left and nothing acknowledged is lost. With `judgesSpeed`,
+ * docs/reference/memory.md says; at the end no handle is left and nothing acknowledged is lost. With `judgesSpeed`,
  * the client's P99 stays within `othersLimitMs` (`stormLimitMs` while all connect at once; `slowdownLimit` times what
  * it was alone, where that is more).
  */
@@ -15,9 +15,9 @@ import { Api } from '#core/wire/protocol/codecs.generated.js'
 import { connect } from '#src/client/index.js'
 import { framed } from '../fuzz/messages.js'
 import { RawWebSocket } from '../fuzz/raw-web-socket.js'
-import { Ledger } from '../support/ledger.js'
+import { Bystander } from './bystander.js'
 import { portsConnectedTo, type ProcessFacts, processFacts } from '../support/process-facts.js'
-import { BrokerProcess } from './broker-process.js'
+import { type LocalBroker, pidOf, startBrokerProcess, stopCleanly } from '../support/broker-processes.js'
 import { inFolder } from './in-folder.js'
 import { maxResidentBytes } from './memory-bound.js'
 
@@ -51,17 +51,16 @@ export function runConnections(options: ConnectionsOptions): Promise<void> {
 
 class ConnectionsRun {
   private readonly options: ConnectionsOptions
-  private readonly broker: BrokerProcess
+  private broker!: LocalBroker
   private readonly config
-  private ledger: Ledger | undefined
+  private bystander: Bystander | undefined
   private aloneP99Ms = 0
   private readonly open: { destroy(): void }[] = []
 
   constructor(options: ConnectionsOptions, dataFolder: string) {
     this.options = options
-    const given = {
+    this.config = {
       dataFolder,
-      port: 0,
       shards: 1,
       frontEnd: options.frontEnd,
       maxConnections: options.idle + options.storm + 1000,
@@ -70,16 +69,14 @@ class ConnectionsRun {
       maxSendBufferBytes: MiB,
       idleTimeoutMs,
     }
-    this.config = brokerConfigOf(given)
-    this.broker = new BrokerProcess(given)
   }
 
   async run(): Promise<void> {
-    await this.broker.ready
+    this.broker = await startBrokerProcess(this.config)
     const { server } = this.broker
-    this.ledger = await Ledger.open({ server, topic: 'kept', pauseMs: 5 })
+    this.bystander = await Bystander.open({ server, topic: 'kept', pauseMs: 5 })
     await pass(1500)
-    this.aloneP99Ms = this.ledger.takeLatencies().p99
+    this.aloneP99Ms = this.bystander.takeLatencies().p99
     this.say(`alone: P99 ${this.aloneP99Ms.toFixed(1)} ms`)
     const before = this.facts()
     const connectedBefore = portsConnectedTo(this.broker.port).size
@@ -88,16 +85,16 @@ class ConnectionsRun {
     await this.neverFinished(before, connectedBefore)
     await this.slowReaders()
     await this.until('handles are closed', () => this.facts().openFiles <= before.openFiles + handlesOfTopics)
-    await this.ledger.stop()
-    const kept = await this.ledger.verify(server)
-    await this.broker.stopCleanly()
+    await this.bystander.stop()
+    const kept = await this.bystander.verify(server)
+    await stopCleanly(this.broker)
     this.say(`end: ${kept} records kept, handles closed, stopped cleanly`)
   }
 
   async end(): Promise<void> {
     this.closeAll()
-    await this.ledger?.stop().catch(() => undefined)
-    await this.broker.kill()
+    await this.bystander?.stop().catch(() => undefined)
+    await this.broker?.kill()
   }
 
   private say(line: string): void {
@@ -105,19 +102,18 @@ class ConnectionsRun {
   }
 
   private facts(): ProcessFacts {
-    if (this.broker.hasEnded) throw new Error(`the broker has ended: ${this.broker.complaint.slice(-2000)}`)
-    return processFacts(this.broker.pid)
+    return processFacts(pidOf(this.broker))
   }
 
   /** What the well-formed client saw since the last call; a short phase may end before its next answer. */
   private async judgeOthers(phase: string): Promise<string> {
-    const ledger = this.ledger!
+    const bystander = this.bystander!
     const limitMs = Math.max(phase === 'storm' ? stormLimitMs : othersLimitMs, slowdownLimit * this.aloneP99Ms)
     const endMs = performance.now() + goneLimitMs
-    let seen = ledger.takeLatencies()
-    for (; seen.count === 0 && performance.now() < endMs; seen = ledger.takeLatencies()) await pass(5)
-    if (ledger.failure !== undefined) {
-      throw new Error(`${phase}: a well-formed client failed: ${ledger.failure.message}`)
+    let seen = bystander.takeLatencies()
+    for (; seen.count === 0 && performance.now() < endMs; seen = bystander.takeLatencies()) await pass(5)
+    if (bystander.failure !== undefined) {
+      throw new Error(`${phase}: a well-formed client failed: ${bystander.failure.message}`)
     }
     const { count, p99, max } = seen
     if (count === 0) throw new Error(`${phase}: others had no answer in ${goneLimitMs} ms`)
@@ -128,7 +124,7 @@ class ConnectionsRun {
 
   private judgeMemory(phase: string, connections: number): string {
     const { residentBytes } = this.facts()
-    const bound = maxResidentBytes(this.config, connections)
+    const bound = maxResidentBytes(brokerConfigOf(this.config), connections)
     if (residentBytes > bound) throw new Error(`${phase}: ${residentBytes} bytes of memory; the bound is ${bound}`)
     return `${Math.round(residentBytes / MiB)} MiB of at most ${Math.round(bound / MiB)}`
   }

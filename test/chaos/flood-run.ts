@@ -19,9 +19,9 @@ import { MessageFlag, readFrame } from '#core/wire/protocol/frame.js'
 import { connect } from '#src/client/index.js'
 import { framed } from '../fuzz/messages.js'
 import { encodeFrame, RawWebSocket } from '../fuzz/raw-web-socket.js'
-import { type Latencies, latenciesOf, Ledger } from '../support/ledger.js'
+import { type Latencies, latenciesOf, Bystander } from './bystander.js'
 import { processFacts } from '../support/process-facts.js'
-import { BrokerProcess } from './broker-process.js'
+import { expectRunning, type LocalBroker, pidOf, startBrokerProcess, stopCleanly } from '../support/broker-processes.js'
 import { inFolder } from './in-folder.js'
 import { maxResidentBytes } from './memory-bound.js'
 
@@ -108,31 +108,28 @@ class Flooder {
 
 class FloodRun {
   private readonly options: FloodOptions
-  private readonly broker: BrokerProcess
+  private broker!: LocalBroker
   private readonly config
   private readonly flooders: Flooder[] = []
-  private readonly ledgers: Ledger[] = []
+  private readonly bystanders: Bystander[] = []
 
   constructor(options: FloodOptions, dataFolder: string) {
     this.options = options
-    const given = {
+    this.config = {
       dataFolder,
-      port: 0,
       shards: 1,
       frontEnd: options.frontEnd,
       requestRingBytes: MiB,
       journalMemoryBytes: 16 * MiB,
       volatileMemoryBytes: 2 * MiB,
     }
-    this.config = brokerConfigOf(given)
-    this.broker = new BrokerProcess(
-      { ...given, diskModule },
-      { STREAMBUS_TEST_BYTES_PER_SECOND: String(diskBytesPerSecond) },
-    )
   }
 
   async run(): Promise<void> {
-    await this.broker.ready
+    this.broker = await startBrokerProcess(this.config, {
+      diskModule,
+      env: { STREAMBUS_TEST_BYTES_PER_SECOND: String(diskBytesPerSecond) },
+    })
     const { server, port } = this.broker
     const client = await connect({ server })
     const admin = client.admin()
@@ -149,19 +146,21 @@ class FloodRun {
     }
     const capacity = await this.capacity()
     for (let count = 0; count < others; count++) {
-      this.ledgers.push(await Ledger.open({ server, topic: `kept-${count}`, pauseMs: othersEveryMs, isOpenLoop: true }))
+      this.bystanders.push(
+        await Bystander.open({ server, topic: `kept-${count}`, pauseMs: othersEveryMs, isOpenLoop: true }),
+      )
     }
     const aloneFromMs = performance.now()
     await pass(aloneMs)
-    const alone = latenciesOf(this.ledgers, aloneFromMs)
+    const alone = latenciesOf(this.bystanders, aloneFromMs)
     // A pause of the machine lowers the measured capacity, and ten times that may be no flood.
     const flooded = await this.flood(Math.max(capacity, diskBytesPerSecond / batch.length))
     this.judge(capacity, flooded)
     const seen = await this.judgeOthers(flooded.fromMs, alone)
     for (const { ws } of this.flooders) ws.destroy()
     let kept = 0
-    for (const ledger of this.ledgers) kept += await ledger.verify(server)
-    await this.broker.stopCleanly()
+    for (const bystander of this.bystanders) kept += await bystander.verify(server)
+    await stopCleanly(this.broker)
     const { offered, accepted, seconds, maxBytes } = flooded
     this.options.say?.(
       `flood: ${Math.round(capacity)} batches/s are its capacity, ${Math.round(offered / seconds)} were offered and ` +
@@ -173,8 +172,8 @@ class FloodRun {
   async end(): Promise<void> {
     for (const { ws } of this.flooders) ws.destroy()
     // What they say after a failure must not hide it; when there was none, `run` has stopped them, and looked.
-    await Promise.all(this.ledgers.map((ledger) => ledger.stop().catch(() => undefined)))
-    await this.broker.kill()
+    await Promise.all(this.bystanders.map((bystander) => bystander.stop().catch(() => undefined)))
+    await this.broker?.kill()
   }
 
   private sum(of: (flooder: Flooder) => number): number {
@@ -213,7 +212,7 @@ class FloodRun {
       const each = Math.max(0, Math.ceil((due - sent) / connections))
       for (const flooder of this.flooders) flooder.send(each)
       sent += each * connections
-      maxBytes = Math.max(maxBytes, processFacts(this.broker.pid).residentBytes)
+      maxBytes = Math.max(maxBytes, processFacts(pidOf(this.broker)).residentBytes)
     }
     while (this.sum((flooder) => flooder.throttled) === 0) {
       if (performance.now() > fillEndMs) throw new Error(`flood: nothing was refused in ${fillLimitMs} ms`)
@@ -233,10 +232,10 @@ class FloodRun {
   }
 
   private judge(capacity: number, { seconds, offered, accepted, maxBytes }: Flooded): void {
-    if (this.broker.hasEnded) throw new Error(`the broker has ended: ${this.broker.complaint.slice(-2000)}`)
+    expectRunning(this.broker)
     const other = this.sum((flooder) => flooder.other)
     if (other > 0) throw new Error(`flood: ${other} answers were neither good nor "slow down"`)
-    const bound = maxResidentBytes(this.config, connections + others + 1)
+    const bound = maxResidentBytes(brokerConfigOf(this.config), connections + others + 1)
     if (maxBytes > bound) throw new Error(`flood: ${maxBytes} bytes of memory; the bound is ${bound}`)
     if (!this.options.judgesSpeed) return
     const rate = offered / seconds
@@ -252,10 +251,10 @@ class FloodRun {
 
   /** Of all records that were due during the flood, also of those that are answered after it. */
   private async judgeOthers(fromMs: number, alone: Latencies): Promise<string> {
-    await Promise.all(this.ledgers.map((ledger) => ledger.stop())).catch((error: Error) => {
+    await Promise.all(this.bystanders.map((bystander) => bystander.stop())).catch((error: Error) => {
       throw new Error(`flood: a well-formed client failed: ${error.message}`, { cause: error })
     })
-    const { count, p50, p99, max } = latenciesOf(this.ledgers, fromMs)
+    const { count, p50, p99, max } = latenciesOf(this.bystanders, fromMs)
     const during = `P50 ${p50.toFixed(0)} ms, P99 ${p99.toFixed(0)}, longest ${max.toFixed(0)} of ${count} records`
     const seen = `others: ${during}; alone P99 ${alone.p99.toFixed(0)}`
     if (!this.options.judgesSpeed) return seen

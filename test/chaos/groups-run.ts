@@ -11,12 +11,12 @@ import { existsSync, mkdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as pass } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
-import { freePort } from '#src/tools/bench/free-port.js'
+import { killWithParent } from '#src/tools/local-cluster/kill-with-parent.js'
 import { type Client, connect } from '#src/client/index.js'
 import type { Connection } from '#src/client/connection.js'
 import { fetchOffsets } from '#src/client/processing/group-calls.js'
 import { Random } from '../../bench/support/random.js'
-import { BrokerProcess } from './broker-process.js'
+import { type LocalBroker, startBrokerProcess } from '../support/broker-processes.js'
 import { inFolder } from './in-folder.js'
 
 export interface GroupsOptions {
@@ -40,8 +40,7 @@ const clockSlackMs = 2
 
 /** Throws with what did not hold. Returns the figures as lines. */
 export async function runGroups(options: GroupsOptions): Promise<string> {
-  const port = await freePort()
-  return inFolder('groups', (folder) => new GroupsRun(options, folder, port))
+  return inFolder('groups', (folder) => new GroupsRun(options, folder))
 }
 
 interface Member {
@@ -54,10 +53,9 @@ class GroupsRun {
   private readonly options: GroupsOptions
   private readonly random: Random
   private readonly folder: string
-  private readonly port: number
   private readonly files: string[] = []
   private members: Member[] = []
-  private broker: BrokerProcess
+  private broker!: LocalBroker
   private client: Client | undefined
   private isProduced = false
   private isOver = false
@@ -67,31 +65,18 @@ class GroupsRun {
   private readonly stored: { atMs: number; offset: number }[][]
   private readonly figures = { produced: 0, killed: 0, ended: 0, frozen: 0, brokerKills: 0, processed: 0, again: 0 }
 
-  constructor(options: GroupsOptions, folder: string, port: number) {
+  constructor(options: GroupsOptions, folder: string) {
     this.options = options
     this.random = new Random(options.seed)
     this.folder = folder
     mkdirSync(folder)
-    this.port = port
     this.stored = Array.from({ length: options.partitions }, () => [])
-    this.broker = this.startBroker()
-    // Frozen ones would stay for ever.
-    process.once('exit', this.killMembers)
-  }
-
-  private readonly killMembers = (): void => {
-    for (const { process: child } of this.members) child.kill('SIGKILL')
-    this.members = []
-  }
-
-  private startBroker(): BrokerProcess {
-    return new BrokerProcess({ dataFolder: join(this.folder, 'broker'), port: this.port, shards: 2 })
   }
 
   async run(): Promise<string> {
     const { seconds, members, partitions } = this.options
-    await this.broker.ready
-    this.client = await connect(`127.0.0.1:${this.port}`)
+    this.broker = await startBrokerProcess({ dataFolder: join(this.folder, 'broker'), shards: 2 })
+    this.client = await connect(this.broker.server)
     await this.client.admin().createTopic({ name: topic, partitions })
     this.produced = this.produce()
     const beside = Promise.all([this.produced, this.observe()])
@@ -120,9 +105,10 @@ class GroupsRun {
     const orderBy = this.random.chance(0.3) ? 'key' : 'partition'
     const run = { orderBy, concurrency, retry: { attempts: 100, backoff: '1ms..20ms' } }
     const options = JSON.stringify({ topic, group, sessionTimeoutMs, run })
-    const child = spawn(process.execPath, [program, `127.0.0.1:${this.port}`, file, options], {
+    const child = spawn(process.execPath, [program, this.broker.server, file, options], {
       stdio: ['ignore', 'inherit', 'inherit'],
     })
+    killWithParent(child)
     const exited = new Promise((resolve) => child.once('exit', resolve))
     this.files.push(file)
     this.members.push({ process: child, exited, isFrozen: false })
@@ -159,8 +145,7 @@ class GroupsRun {
   private async restartBroker(): Promise<void> {
     this.figures.brokerKills++
     await this.broker.kill()
-    this.broker = this.startBroker()
-    await this.broker.ready
+    await this.broker.start()
   }
 
   /** As a deploy does: the member finishes what it works on, and leaves. */
@@ -264,9 +249,8 @@ class GroupsRun {
   async end(): Promise<void> {
     this.isProduced = true
     this.isOver = true
-    this.killMembers()
-    process.off('exit', this.killMembers)
+    for (const member of this.members) member.process.kill('SIGKILL')
     await this.client?.close().catch(() => {})
-    await this.broker.kill()
+    await this.broker?.kill()
   }
 }

@@ -7,7 +7,7 @@ import { type BrokerConfig, memoryBoundBytes } from '#core/base/config/broker-co
 /** What Node.js, its threads, and garbage not yet collected take beside rings and queues. */
 const aroundBytes = 250 * 2 ** 20
 
-/** Resident bytes of a broker with one shard: what docs/operating/operations.md says, and what is around it. */
+/** Resident bytes of a broker with one shard: what docs/reference/memory.md says, and what is around it. */
 export function maxResidentBytes(config: BrokerConfig, connectionCount: number): number {
   return memoryBoundBytes(config, 1, connectionCount) + aroundBytes
 }

@@ -8,11 +8,11 @@ import { join } from 'node:path'
 import { setTimeout as pass } from 'node:timers/promises'
 import { type Client, connect } from '#src/client/index.js'
 import { RawWebSocket } from '../fuzz/raw-web-socket.js'
-import { Ledger } from '../support/ledger.js'
+import { Bystander } from './bystander.js'
 import { openFilesOf } from '../support/open-files.js'
 import { processFacts } from '../support/process-facts.js'
 import { Random } from '../../bench/support/random.js'
-import { BrokerProcess } from './broker-process.js'
+import { type LocalBroker, logOf, pidOf, startBrokerProcess, stopCleanly } from '../support/broker-processes.js'
 import { inFolder } from './in-folder.js'
 import { isSegmentRead, judgeFlat, RemovedFiles, type Sample } from './soak-judge.js'
 
@@ -39,8 +39,8 @@ class Soak {
   private readonly options: SoakOptions
   private readonly random: Random
   private readonly dataFolder: string
-  private readonly broker: BrokerProcess
-  private ledger: Ledger | undefined
+  private broker!: LocalBroker
+  private bystander: Bystander | undefined
   private client: Client | undefined
   private failure: Error | undefined
   private isRunning = true
@@ -50,20 +50,18 @@ class Soak {
     this.options = options
     this.random = new Random(options.seed)
     this.dataFolder = dataFolder
-    this.broker = new BrokerProcess({
-      dataFolder,
-      port: 0,
+  }
+
+  async run(): Promise<string> {
+    this.broker = await startBrokerProcess({
+      dataFolder: this.dataFolder,
       shards: 2,
       journalMemoryBytes: 16 * MiB,
       volatileMemoryBytes: 4 * MiB,
       retentionCheckIntervalMs: 1000,
     })
-  }
-
-  async run(): Promise<string> {
-    await this.broker.ready
     const { server } = this.broker
-    this.ledger = await Ledger.open({ server, topic: 'kept', pauseMs: 5 })
+    this.bystander = await Bystander.open({ server, topic: 'kept', pauseMs: 5 })
     this.client = await connect({ server, requestTimeoutMs: 20_000 })
     const configs = { 'segment.bytes': String(MiB), 'retention.bytes': String(4 * MiB) }
     await this.client.admin().createTopic({ name: 'bulk', partitions: bulkPartitions, configs })
@@ -73,9 +71,9 @@ class Soak {
     await Promise.all(loads)
     if (this.failure !== undefined) throw this.failure
     await this.client.close()
-    await this.ledger.stop()
-    const kept = await this.ledger.verify(server)
-    await this.broker.stopCleanly()
+    await this.bystander.stop()
+    const kept = await this.bystander.verify(server)
+    await stopCleanly(this.broker)
     const remains = readdirSync(join(this.dataFolder, 'topics')).filter((name) => /^soak-\d+-\d+$/.test(name))
     if (remains.length > 0) throw new Error(`folders of deleted topics are left: ${remains.slice(0, 5).join(', ')}`)
     const verdict = judgeFlat(samples, this.options.minutes >= tightFromMinutes)
@@ -85,8 +83,8 @@ class Soak {
   async end(): Promise<void> {
     this.isRunning = false
     await this.client?.close({ timeoutMs: 1 }).catch(() => undefined)
-    await this.ledger?.stop().catch(() => undefined)
-    await this.broker.kill()
+    await this.bystander?.stop().catch(() => undefined)
+    await this.broker?.kill()
   }
 
   private fail(what: string, error: unknown): void {
@@ -175,17 +173,19 @@ class Soak {
     const everyMs = (this.options.minutes * 60_000) / samplesPerRun
     while (samples.length < samplesPerRun) {
       await pass(everyMs)
-      if (this.broker.hasEnded) throw new Error(`the broker ended: ${this.broker.complaint.slice(-2000)}`)
-      const offline = this.broker.complaint.split('\n').find((line) => line.includes('takes no writes any more'))
+      const pid = pidOf(this.broker)
+      const offline = logOf(this.broker)
+        .split('\n')
+        .find((line) => line.includes('takes no writes any more'))
       if (offline !== undefined) throw new Error(offline)
       if (this.failure !== undefined) throw this.failure
-      if (this.ledger!.failure !== undefined) throw this.ledger!.failure
-      const { residentBytes, threads } = processFacts(this.broker.pid)
-      const files = openFilesOf(() => true, this.broker.pid)
+      if (this.bystander!.failure !== undefined) throw this.bystander!.failure
+      const { residentBytes, threads } = processFacts(pid)
+      const files = openFilesOf(() => true, pid)
       removed.look(files, performance.now())
       const segmentsRead = files.filter(isSegmentRead).length
       const openFiles = files.length - segmentsRead
-      const p99Ms = this.ledger!.takeLatencies().p99
+      const p99Ms = this.bystander!.takeLatencies().p99
       samples.push({ residentMiB: residentBytes / MiB, openFiles, segmentsRead, threads, p99Ms })
       if (samples.length % 6 === 0) this.options.say?.(lineOf(samples.length / samplesPerRun, samples.at(-1)!))
     }

@@ -7,12 +7,12 @@ import { mkdirSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { seedOfRun } from '../../bench/support/random.js'
 import { checkOptions, chosenOption, endWith, hasFlag, numberOption } from '../support/options.js'
-import { faultList } from './soak/faults.js'
+import { faultsOf } from './fault-table.js'
 import type { Plan } from './soak/main.js'
 import { installPrograms, obstacleToSoak } from './soak/programs.js'
 import { runSoak } from './soak-run.js'
 
-const kinds = faultList.map(([name]) => name).filter((name) => name !== 'upgrade')
+const kinds = faultsOf('soak').filter((name) => name !== 'upgrade')
 /** For the founding, the last fault, reading everything twice, and the restore. */
 const extraMs = 30 * 60_000
 

@@ -10,10 +10,17 @@ import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as pass } from 'node:timers/promises'
 import { type Client, connect, StreamBusError } from '#src/client/index.js'
-import { Ledger } from '../support/ledger.js'
+import { Bystander } from './bystander.js'
 import { type ProcessFacts, processFacts } from '../support/process-facts.js'
 import { Random } from '../../bench/support/random.js'
-import { BrokerProcess } from './broker-process.js'
+import {
+  type LocalBroker,
+  logOf,
+  pidOf,
+  startBrokerProcess,
+  stopCleanly,
+  warningsOf,
+} from '../support/broker-processes.js'
 import { inFolder } from './in-folder.js'
 
 export interface TopicsOptions {
@@ -41,9 +48,9 @@ class TopicsRun {
   private readonly options: TopicsOptions
   private readonly random: Random
   private readonly dataFolder: string
-  private readonly broker: BrokerProcess
+  private broker!: LocalBroker
   private readonly clients: Client[] = []
-  private ledger: Ledger | undefined
+  private bystander: Bystander | undefined
   private isOver = false
   private readonly figures = { made: 0, deleted: 0, races: 0, written: 0, read: 0 }
 
@@ -51,14 +58,6 @@ class TopicsRun {
     this.options = options
     this.random = new Random(options.seed)
     this.dataFolder = dataFolder
-    this.broker = new BrokerProcess({
-      dataFolder,
-      port: 0,
-      shards: 3,
-      journalMemoryBytes: 12 * MiB,
-      volatileMemoryBytes: 3 * MiB,
-      retentionCheckIntervalMs: 200,
-    })
   }
 
   /** Watches the log meanwhile: clients would retry for minutes at a shard that is offline, and not know why it is. */
@@ -72,16 +71,22 @@ class TopicsRun {
   }
 
   private async exercise(): Promise<string> {
-    await this.broker.ready
+    this.broker = await startBrokerProcess({
+      dataFolder: this.dataFolder,
+      shards: 3,
+      journalMemoryBytes: 12 * MiB,
+      volatileMemoryBytes: 3 * MiB,
+      retentionCheckIntervalMs: 200,
+    })
     const { server } = this.broker
-    this.ledger = await Ledger.open({ server, topic: 'kept', pauseMs: 5 })
+    this.bystander = await Bystander.open({ server, topic: 'kept', pauseMs: 5 })
     const [early] = await Promise.all([this.allLoops(), this.rollAndRemove()])
     await this.untilGone()
     const late = await this.settledFacts(early.openFiles + openFilesGrowth)
     for (const client of this.clients) await client.close()
-    await this.ledger.stop()
-    const kept = await this.ledger.verify(server)
-    await this.broker.stopCleanly()
+    await this.bystander.stop()
+    const kept = await this.bystander.verify(server)
+    await stopCleanly(this.broker)
     this.judgeLog()
     judgeGrowth(early, late)
     return `${JSON.stringify({ kept, ...this.figures })}\na quarter: ${lineOf(early)}; the end: ${lineOf(late)}`
@@ -90,8 +95,8 @@ class TopicsRun {
   async end(): Promise<void> {
     this.isOver = true
     for (const client of this.clients) await client.close({ timeoutMs: 1 }).catch(() => undefined)
-    await this.ledger?.stop().catch(() => undefined)
-    await this.broker.kill()
+    await this.bystander?.stop().catch(() => undefined)
+    await this.broker?.kill()
   }
 
   private async connect(): Promise<Client> {
@@ -122,7 +127,7 @@ class TopicsRun {
       this.isOver = true
       await Promise.allSettled(loops)
       const text = error instanceof Error ? error.message : String(error)
-      throw new Error(`${text}\n${this.broker.complaint.slice(-2000)}`, { cause: error })
+      throw new Error(`${text}\n${logOf(this.broker).slice(-2000)}`, { cause: error })
     }
   }
 
@@ -204,8 +209,7 @@ class TopicsRun {
   // ---- what is left
 
   private facts(): ProcessFacts {
-    if (this.broker.hasEnded) throw new Error(`the broker has ended: ${this.broker.complaint.slice(-2000)}`)
-    return processFacts(this.broker.pid)
+    return processFacts(pidOf(this.broker))
   }
 
   /** Retention and the read thread close files a moment after they are done with them; a leak stays. */
@@ -229,7 +233,7 @@ class TopicsRun {
   }
 
   private judgeLog(): void {
-    const lines = this.broker.complaint.split('\n').filter((line) => /^(warn|error):/.test(line))
+    const lines = this.broker === undefined ? [] : warningsOf(this.broker)
     if (lines.length > 0) throw new Error(`the broker warned: ${lines.slice(0, 5).join('\n')}`)
   }
 }

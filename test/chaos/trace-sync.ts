@@ -14,7 +14,6 @@ import { spawnSync } from 'node:child_process'
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { fileURLToPath } from 'node:url'
 import { Api } from '#core/wire/protocol/codecs.generated.js'
 import { EntryType } from '#core/storage/journal/entry-format.js'
 import { MessageFlag, messageHeaderBytes } from '#core/wire/protocol/frame.js'
@@ -26,11 +25,10 @@ import { socketBatches } from '../support/produce-sockets.js'
 import { until } from '../support/until.js'
 import { checkOptions } from '../support/options.js'
 import { freePort } from '#src/tools/bench/free-port.js'
-import { BrokerProcess } from './broker-process.js'
+import { startBrokerProcess } from '../support/broker-processes.js'
 
 const recordCount = 400
 const calls = 'pwrite64,pwritev,pwritev2,write,writev,sendto,sendmsg,fdatasync,fsync,openat'
-const diskModule = fileURLToPath(new URL('../support/power-cut-disk.js', import.meta.url))
 
 interface SystemCall {
   readonly name: string
@@ -225,25 +223,16 @@ async function produceOverKafka(port: number, kafkaPort: number): Promise<number
 async function traceBroker(isCanary: boolean, shards = 1, frontEnd = 'auto'): Promise<Figures> {
   const folder = mkdtempSync(join(tmpdir(), 'streambus-trace-'))
   const tracePath = join(folder, 'trace')
-  const [port, kafkaPort] = [await freePort(), isCanary ? -1 : await freePort()]
+  const kafkaPort = isCanary ? -1 : await freePort()
   let busyCount = 0
-  const environment = { STREAMBUS_TEST_SIDE_FILE: join(folder, 'side'), STREAMBUS_TEST_NO_DSYNC: '1' }
-  const broker = new BrokerProcess(
-    {
-      dataFolder: join(folder, 'data'),
-      port,
-      kafkaPort,
-      shards,
-      frontEnd,
-      journalMemoryBytes: shards * (4 << 20),
-      ...(isCanary ? { diskModule } : {}),
-    },
-    isCanary ? environment : {},
-    // -D: the broker stays our child, so that signals reach it.
-    ['strace', '-D', '-f', '-y', '-xx', '-s', '65536', '-o', tracePath, '-e', `trace=${calls}`],
+  // -D: the broker stays our child, so that signals reach it.
+  const wrapper = ['strace', '-D', '-f', '-y', '-xx', '-s', '65536', '-o', tracePath, '-e', `trace=${calls}`]
+  const broker = await startBrokerProcess(
+    { dataFolder: join(folder, 'data'), kafkaPort, shards, frontEnd, journalMemoryBytes: shards * (4 << 20) },
+    { wrapper, powerCuts: isCanary ? 'canary' : undefined },
   )
+  const { port } = broker
   try {
-    await broker.ready
     await produce(port)
     if (!isCanary) busyCount = await produceOverKafka(port, kafkaPort)
     if (frontEnd === 'ws') busyCount += await produceOverSockets(port)

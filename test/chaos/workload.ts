@@ -1,15 +1,13 @@
 /**
- * Real clients that produce while a broker dies under them, and the judge of what it holds afterwards.
+ * Real clients that produce while a broker dies under them. After each restart, the checker gets every record. Also,
+ * deleted records must stay deleted, and retention by size must leave at least that size.
  * Runs on: the test process. Touches: connections to the broker.
- *
- * Every record carries its producer's count in its partition. After each restart:
- *   - every acknowledged record is at the offset that was acknowledged, unless retention passed it,
- *   - offsets are dense from the log start to the end,
- *   - counts of an idempotent producer rise by one: nothing doubled, lost or out of order,
- *   - records that were deleted stay deleted, and retention by size leaves at least that size.
  */
-import { type Client, type ConsumedRecord, connect, type Producer, StreamBusError } from '#src/client/index.js'
+import { type Client, connect, type Producer, StreamBusError } from '#src/client/index.js'
 import type { Random } from '../../bench/support/random.js'
+import { checkRecords, type Held } from './checker.js'
+import { Ledger } from './ledger.js'
+import { readTopic } from './read-topic.js'
 
 interface TopicPlan {
   readonly name: string
@@ -58,18 +56,17 @@ function plansFor(partitions: number): readonly TopicPlan[] {
  */
 const addressTimes = 100
 
-interface PartitionLedger {
+/** The broker may die at any time, so any send may fail or be repeated. */
+const always = [{ kind: 'kill', text: 'kill', startMs: 0, endMs: Infinity }]
+
+interface Partition {
   readonly plan: TopicPlan
   readonly partition: number
-  nextCount: number
+  readonly ledger: Ledger
   /** What is below was deleted on demand, for good. */
   floor: number
   /** Where the log ended at the last look. */
   end: number
-  /** The count of the record at an acknowledged offset. */
-  readonly acknowledged: Map<number, number>
-  /** Counts whose send failed: such a record may be there or not. */
-  readonly failed: Set<number>
 }
 
 export interface WorkloadFigures {
@@ -85,12 +82,10 @@ export class Workload {
   private readonly random: Random
   private readonly server: string
   private readonly plans: readonly TopicPlan[]
-  private readonly ledgers: PartitionLedger[] = []
+  private readonly partitions: Partition[] = []
   private client: Client | undefined
   private producers = new Map<boolean, Producer>()
   private readonly outstanding = new Set<Promise<void>>()
-  /** An acknowledgement can reveal this while nothing awaits it, so `drain` throws it. */
-  private loss: Error | undefined
   private isRunning = false
   private pump: Promise<void> = Promise.resolve()
 
@@ -100,15 +95,8 @@ export class Workload {
     this.plans = plansFor(partitions)
     for (const plan of this.plans) {
       for (let partition = 0; partition < plan.partitions; partition++) {
-        this.ledgers.push({
-          plan,
-          partition,
-          nextCount: 0,
-          floor: 0,
-          end: 0,
-          acknowledged: new Map(),
-          failed: new Set(),
-        })
+        const sizes = Array.from({ length: 101 }, () => random.pick(plan.valueSizes ?? [20, 200, 1500]))
+        this.partitions.push({ plan, partition, ledger: new Ledger(...sizes), floor: 0, end: 0 })
       }
     }
   }
@@ -123,7 +111,7 @@ export class Workload {
     this.producers.set(false, this.client.producer({ lingerMs: 2, idempotent: false, deliveryTimeoutMs: 60_000 }))
   }
 
-  /** Produces until `pause`, in bursts of random size. */
+  /** Produces until `drain`, in bursts of random size. */
   resume(): void {
     this.isRunning = true
     this.pump = this.run()
@@ -131,54 +119,36 @@ export class Workload {
 
   private async run(): Promise<void> {
     while (this.isRunning) {
-      for (let burst = this.random.between(1, 60); burst > 0; burst--) this.send(this.random.pick(this.ledgers))
+      for (let burst = this.random.between(1, 60); burst > 0; burst--) this.send(this.random.pick(this.partitions))
       await new Promise((resolve) => setTimeout(resolve, this.random.pick([0, 1, 5])))
       // A broker that is away must not fill memory.
       if (this.outstanding.size > 5000) await Promise.race(this.outstanding)
     }
   }
 
-  private send(ledger: PartitionLedger): void {
-    const count = ledger.nextCount++
-    const value = Buffer.alloc(this.random.pick(ledger.plan.valueSizes ?? [20, 200, 1500]), count & 0xff)
-    value.writeUInt32BE(count, 0)
-    const { plan, partition } = ledger
+  private send({ plan, partition, ledger }: Partition): void {
+    const id = ledger.add()
     this.figures.sent++
-    const sent = this.producers.get(plan.isIdempotent)!.send({ topic: plan.name, partition, value })
+    const sent = this.producers.get(plan.isIdempotent)!.send({ topic: plan.name, partition, value: ledger.valueOf(id) })
     const settled = sent.then(
-      ({ offset }) => this.acknowledge(ledger, count, offset),
+      (place) => {
+        this.figures.acknowledged++
+        ledger.store(id, place)
+      },
       (error: unknown) => {
         if (!(error instanceof StreamBusError)) throw error
         this.figures.failed++
-        ledger.failed.add(count)
       },
     )
     this.outstanding.add(settled)
     void settled.finally(() => this.outstanding.delete(settled))
   }
 
-  private acknowledge(ledger: PartitionLedger, count: number, offset: number): void {
-    this.figures.acknowledged++
-    if (offset < 0) return
-    const known = ledger.acknowledged.get(offset)
-    if (known !== undefined && known !== count) {
-      const name = `${ledger.plan.name}-${ledger.partition}`
-      this.loss ??= new Error(`${name}: record ${known} is lost; its offset ${offset} was given to record ${count}`)
-    }
-    ledger.acknowledged.set(offset, count)
-  }
-
-  /** Stops producing; what is on its way may be answered by a later broker. */
-  async pause(): Promise<void> {
-    this.isRunning = false
-    await this.pump
-  }
-
   /** Waits until every record is acknowledged or has failed for good; call while a broker runs. */
   async drain(): Promise<void> {
-    await this.pause()
+    this.isRunning = false
+    await this.pump
     await Promise.all(this.outstanding)
-    if (this.loss !== undefined) throw this.loss
   }
 
   /** Reads everything and judges it. */
@@ -186,23 +156,14 @@ export class Workload {
     const admin = this.client!.admin()
     for (const { name, configs } of this.plans) {
       const starts = new Map((await admin.listOffsets(name, 'earliest')).map((row) => [row.partition, row.offset]))
-      const found = await this.readAll(name)
-      for (const ledger of this.ledgers.filter(({ plan }) => plan.name === name)) {
-        this.judge(ledger, starts.get(ledger.partition)!, found.get(ledger.partition) ?? [])
+      const held = await readTopic(this.client!, name)
+      const found = Map.groupBy(held, ({ partition }) => partition)
+      this.figures.verified += held.length
+      for (const one of this.partitions.filter(({ plan }) => plan.name === name)) {
+        judge(one, starts.get(one.partition)!, found.get(one.partition) ?? [])
       }
       if (configs['retention.bytes'] !== undefined) await this.judgeRetention(name, Number(configs['retention.bytes']))
     }
-  }
-
-  private async readAll(topic: string): Promise<Map<number, ConsumedRecord[]>> {
-    const found = new Map<number, ConsumedRecord[]>()
-    for await (const batch of this.client!.consumer({ topic, from: 'earliest', untilEnd: true })) {
-      let records = found.get(batch.partition)
-      if (records === undefined) found.set(batch.partition, (records = []))
-      for (const record of batch.records()) records.push(record)
-      this.figures.verified += batch.recordCount
-    }
-    return found
   }
 
   /** Retention by size takes whole segments as long as the size stays above its limit. */
@@ -219,47 +180,14 @@ export class Workload {
   /** Deletes what is old, so that a long run verifies about as much in each round; call when all is drained. */
   async deleteOld(): Promise<void> {
     const admin = this.client!.admin()
-    for (const ledger of this.ledgers) {
-      if (ledger.plan.configs['retention.bytes'] !== undefined || ledger.end === 0) continue
-      const before = ledger.end - this.random.between(0, Math.min(50, ledger.end))
-      if (before <= ledger.floor) continue
-      await admin.deleteRecords(ledger.plan.name, ledger.partition, before)
-      this.figures.deleted += before - ledger.floor
-      ledger.floor = before
-      forgetBelow(ledger, before)
+    for (const one of this.partitions) {
+      if (one.plan.configs['retention.bytes'] !== undefined || one.end === 0) continue
+      const before = one.end - this.random.between(0, Math.min(50, one.end))
+      if (before <= one.floor) continue
+      await admin.deleteRecords(one.plan.name, one.partition, before)
+      this.figures.deleted += before - one.floor
+      one.floor = before
     }
-  }
-
-  private judge(ledger: PartitionLedger, start: number, records: readonly ConsumedRecord[]): void {
-    const name = `${ledger.plan.name}-${ledger.partition}`
-    const first = records[0]?.offset ?? start
-    const end = first + records.length
-    if (start < ledger.floor) throw new Error(`${name}: offset ${start} is back; all below ${ledger.floor} was deleted`)
-    if (first < start) throw new Error(`${name}: offset ${first} was read; the log starts at ${start}`)
-    let lastCount = -1
-    for (const [index, { offset, value }] of records.entries()) {
-      if (offset !== first + index) throw new Error(`${name}: offset ${offset} follows ${first + index - 1}`)
-      const count = Buffer.from(value!.subarray(0, 4)).readUInt32BE(0)
-      if (!isFilledWith(value!, count & 0xff)) {
-        throw new Error(`${name}: the record at offset ${offset} has other bytes`)
-      }
-      const known = ledger.acknowledged.get(offset)
-      if (known !== undefined && known !== count) {
-        throw new Error(`${name}: offset ${offset} was acknowledged for record ${known} and holds record ${count}`)
-      }
-      if (ledger.plan.isIdempotent) judgeCount(name, ledger.failed, lastCount, count, offset, index === 0)
-      lastCount = count
-    }
-    for (const [offset, count] of ledger.acknowledged) {
-      if (offset >= end)
-        throw new Error(`${name}: record ${count}, acknowledged at offset ${offset}, is lost; end ${end}`)
-      if (offset < first && ledger.plan.configs['retention.bytes'] === undefined) {
-        throw new Error(`${name}: record ${count} at offset ${offset} is gone; the log starts at ${first}`)
-      }
-    }
-    ledger.end = end
-    // Retention took them; it never gives back.
-    forgetBelow(ledger, start)
   }
 
   /** What is not acknowledged by now may fail: the judging is over, or its error must not be hidden by this one. */
@@ -269,28 +197,15 @@ export class Workload {
   }
 }
 
-/** From the fifth byte on. */
-function isFilledWith(value: Uint8Array, byte: number): boolean {
-  for (let at = 4; at < value.length; at++) if (value[at] !== byte) return false
-  return true
-}
-
-function forgetBelow({ acknowledged }: PartitionLedger, offset: number): void {
-  for (const known of acknowledged.keys()) if (known < offset) acknowledged.delete(known)
-}
-
-/** Counts of an idempotent producer rise by one, but for records that failed for good. */
-function judgeCount(
-  name: string,
-  failed: ReadonlySet<number>,
-  last: number,
-  count: number,
-  offset: number,
-  isFirst: boolean,
-): void {
-  if (count <= last) throw new Error(`${name}: record ${count} at offset ${offset} is behind record ${last}`)
-  if (isFirst) return
-  for (let between = last + 1; between < count; between++) {
-    if (!failed.has(between)) throw new Error(`${name}: record ${between} is missing before offset ${offset}`)
-  }
+function judge(one: Partition, start: number, records: readonly Held[]): void {
+  const { plan, ledger, floor } = one
+  const name = `${plan.name}-${one.partition}`
+  const first = records[0]?.offset ?? start
+  if (start < floor) throw new Error(`${name}: offset ${start} is back; all below ${floor} was deleted`)
+  if (first < start) throw new Error(`${name}: offset ${first} was read; the log starts at ${start}`)
+  const denseFrom = plan.configs['retention.bytes'] === undefined ? floor : first
+  checkRecords(name, { promise: plan.isIdempotent ? 'log' : 'retried', denseFrom }, ledger, records, always)
+  one.end = first + records.length
+  // These never return, and a long run would check them in every round.
+  for (const [id, { offset }] of ledger.places) if (start > 0 && offset < start) ledger.places.delete(id)
 }

@@ -5,16 +5,13 @@
 import { createHash, randomBytes } from 'node:crypto'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { fileURLToPath } from 'node:url'
 import { expect } from 'chai'
 import type { ClusterDocument } from '#core/cluster/status/cluster-document.js'
-import { freePort } from '#src/tools/bench/free-port.js'
 import { type Client, connect } from '#src/client/index.js'
-import { BrokerProcess } from '../chaos/broker-process.js'
+import { cachedProgram, createBrokers, type LocalBroker, logOf, setLaunch } from '../support/broker-processes.js'
 import { until } from '../support/cluster-fixture.js'
 import { runCli } from '../support/run-cli.js'
 
-const clockModule = fileURLToPath(new URL('../support/shifted-clock.js', import.meta.url))
 const dayMs = 86_400_000
 const ids = [0, 1, 2]
 
@@ -27,32 +24,18 @@ function tokenFor(name: string, leftMs: number) {
 describe('a broker whose clock disagrees with the majority', () => {
   const valid = tokenFor('valid', dayMs)
   const expired = tokenFor('expired', -dayMs)
-  const ports: { port: number; peerPort: number }[] = []
-  const brokers: BrokerProcess[] = []
+  let brokers: LocalBroker[] = []
   let folder: string
   let client: Client
   /** The partition that broker 0 holds, by topic. */
   const own = new Map<string, number>()
 
   async function start(brokerId: number, shiftMs: number): Promise<void> {
-    await brokers[brokerId]?.kill()
-    writeFileSync(`${folder}/clock-${brokerId}`, String(shiftMs))
-    const options = {
-      ...ports[brokerId],
-      brokerId,
-      dataFolder: `${folder}/${brokerId}`,
-      clusterPeers: ports.map(({ peerPort }) => `127.0.0.1:${peerPort}`),
-      clusterSecret: 'the secret of a test cluster',
-      tokenEntries: JSON.stringify([valid.entry, expired.entry]),
-      shards: 1,
-      journalMemoryBytes: 16 << 20,
-      diskReserveBytes: 0,
-      retentionCheckIntervalMs: 50,
-    }
-    const environment = { STREAMBUS_TEST_CLOCK: `${folder}/clock-${brokerId}` }
-    brokers[brokerId] = new BrokerProcess(options, environment, [], ['--import', clockModule])
-    await brokers[brokerId].ready
-    await until(`broker ${brokerId} is ready`, async () => (await ask(brokerId, '/health/ready')).ok)
+    const [broker, clockFile] = [brokers[brokerId]!, `${folder}/clock-${brokerId}`]
+    await broker.kill()
+    writeFileSync(clockFile, String(shiftMs))
+    setLaunch(broker, { program: [cachedProgram], clockFile })
+    await broker.start()
   }
 
   function ask(brokerId: number, path: string, token = valid.token, init: RequestInit = {}): Promise<Response> {
@@ -76,13 +59,20 @@ describe('a broker whose clock disagrees with the majority', () => {
     await start(0, shiftMs)
     const isNamed = async () => Math.abs(((await status()).brokers[0]!.clockAheadMs ?? 0) - shiftMs) < 5000
     await until('the status names broker 0', isNamed)
-    await until('broker 0 knows it too', () => brokers[0]!.complaint.includes('The clock of broker 0 is 8 days'))
+    await until('broker 0 knows it too', () => logOf(brokers[0]!).includes('The clock of broker 0 is 8 days'))
     return status()
   }
 
   before(async () => {
     folder = mkdtempSync(`${tmpdir()}/streambus-clocks-`)
-    while (ports.length < ids.length) ports.push({ port: await freePort(), peerPort: await freePort() })
+    const config = {
+      tokenEntries: JSON.stringify([valid.entry, expired.entry]),
+      shards: 1,
+      journalMemoryBytes: 16 << 20,
+      diskReserveBytes: 0,
+      retentionCheckIntervalMs: 50,
+    }
+    brokers = (await createBrokers({ folder, config })).brokers
     await Promise.all(ids.map((id) => start(id, 0)))
     client = await connect({ server: brokers[1]!.server, token: valid.token })
     // A ready broker needs only a majority, and places no partition on a broker that it doesn't reach.

@@ -6,7 +6,7 @@ import { expect } from 'chai'
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { connect } from '#src/client/index.js'
-import { BrokerProcess } from '../chaos/broker-process.js'
+import { type LocalBroker, startBrokerProcess } from '../support/broker-processes.js'
 import { TestCluster, until } from '../support/cluster-fixture.js'
 import { HttpClient, valuesOf } from '../support/http-client.js'
 
@@ -96,8 +96,7 @@ describe('keys after kill -9', () => {
     readdirSync(folder)
       .filter((name) => name.endsWith('.keys'))
       .sort()
-  const start = () => new BrokerProcess({ dataFolder, port: 0, shards: 1, journalMemoryBytes: 4 << 20 })
-  let broker: BrokerProcess
+  let broker: LocalBroker
 
   after(async () => {
     await broker.kill()
@@ -105,7 +104,7 @@ describe('keys after kill -9', () => {
   })
 
   it('are all there, although a run is damaged too', async () => {
-    await (broker = start()).ready
+    broker = await startBrokerProcess({ dataFolder, shards: 1, journalMemoryBytes: 4 << 20 })
     const client = await connect(broker.server)
     await client.admin().createTopic({ name: 't', configs: { 'key.index': 'latest' } })
     await client
@@ -116,7 +115,7 @@ describe('keys after kill -9', () => {
     await broker.kill()
     const path = `${folder}/${runs()[0]}`
     writeFileSync(path, readFileSync(path).fill(0, 100, 20_000))
-    await (broker = start()).ready
+    await broker.start()
     const http = new HttpClient(broker.port)
     const values = await Promise.all([7, 10_001, 24_999].map((id) => patiently(http, `GET /v1/topics/t/keys/k${id}`)))
     expect(values).to.deep.equal([25_007, 10_001, 24_999])

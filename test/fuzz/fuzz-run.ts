@@ -30,8 +30,8 @@ import { messageRows } from '#core/wire/protocol/message-table.js'
 import { connect } from '#src/client/index.js'
 import { closeCodes } from '#src/broker/gateway/origin-policy.js'
 import { createToken } from '#src/broker/gateway/token-hashing.js'
-import { BrokerProcess } from '../chaos/broker-process.js'
-import { Ledger } from '../support/ledger.js'
+import { endOf, type LocalBroker, startBrokerProcess, stopCleanly } from '../support/broker-processes.js'
+import { Bystander } from '../chaos/bystander.js'
 import { processFacts } from '../support/process-facts.js'
 import { Random } from '../../bench/support/random.js'
 import { framed, type LiveProducer, MessageMaker, topicPrefix, type World } from './messages.js'
@@ -110,7 +110,7 @@ class FuzzRun {
   }
   private readonly options: FuzzOptions
   private readonly dataFolder: string
-  private broker: BrokerProcess | undefined
+  private broker: LocalBroker | undefined
   private world: World = { partitionIds: [], topics: [] }
   private failure: Error | undefined
   private readonly strangers = new Set<Promise<void>>()
@@ -120,42 +120,32 @@ class FuzzRun {
     this.dataFolder = dataFolder
   }
 
-  private async start(): Promise<BrokerProcess> {
-    const broker = new BrokerProcess({
+  async run(): Promise<FuzzFigures> {
+    const broker = (this.broker = await startBrokerProcess({
       dataFolder: this.dataFolder,
-      port: 0,
       shards: 2,
-      pinShards: false,
       journalMemoryBytes: 8 << 20,
       retentionCheckIntervalMs: 500,
       frontEnd: this.options.frontEnd,
       tokenEntries,
-    })
-    this.broker = broker
-    await broker.ready
-    return broker
-  }
-
-  async run(): Promise<FuzzFigures> {
-    const broker = await this.start()
-    const ledger = await Ledger.open({ server: broker.server, topic: 'kept', token: tokens.keeper })
+    }))
+    const bystander = await Bystander.open({ server: broker.server, topic: 'kept', token: tokens.keeper })
     this.world = await this.makeWorld(broker.server)
     await Promise.all([
-      this.watch(broker, ledger),
+      this.watch(broker, bystander),
       ...Array.from({ length: parallelConnections }, (_, index) => this.work(new Random(this.options.seed + index))),
     ])
     await Promise.all(this.strangers)
     if (this.failure !== undefined) throw this.failure
-    await ledger.stop()
-    const { max, p99 } = ledger.takeLatencies()
+    await bystander.stop()
+    const { max, p99 } = bystander.takeLatencies()
     Object.assign(this.figures, { slowestAnswerMs: Math.round(max), p99AnswerMs: Math.round(p99) })
     // What hostile clients left in journals and segments must not hinder a recovery.
     await broker.kill()
-    const next = await this.start()
-    this.figures.kept = await ledger.verify(next.server)
-    await checkTransactions(next.server)
-    const code = await next.stop()
-    if (code !== 0) throw new Error(`the broker stopped with ${code}: ${next.complaint.slice(-2000)}`)
+    await broker.start()
+    this.figures.kept = await bystander.verify(broker.server)
+    await checkTransactions(broker.server)
+    await stopCleanly(broker)
     return this.figures
   }
 
@@ -187,13 +177,12 @@ class FuzzRun {
   }
 
   /** Looks at the broker as long as the run goes on. */
-  private async watch(broker: BrokerProcess, ledger: Ledger): Promise<void> {
+  private async watch(broker: LocalBroker, bystander: Bystander): Promise<void> {
     const startMs = performance.now()
     for (let saidMs = startMs; !this.isOver;) {
       await pass(200)
-      if (broker.hasEnded)
-        return this.fail(`the broker ended with ${await broker.ended}: ${broker.complaint.slice(-3000)}`)
-      if (ledger.failure !== undefined) return this.fail(`a well-formed client failed: ${String(ledger.failure)}`)
+      if (broker.pid === undefined) return this.fail(endOf(broker))
+      if (bystander.failure !== undefined) return this.fail(`a well-formed client failed: ${String(bystander.failure)}`)
       const { residentBytes } = processFacts(broker.pid)
       this.figures.residentMiB = Math.max(this.figures.residentMiB, Math.round(residentBytes / 2 ** 20))
       if (residentBytes > memoryLimitBytes) return this.fail(`the broker has ${residentBytes} bytes of memory`)

@@ -1,25 +1,27 @@
 /**
- * The clients that work during one fault, each on a connection of its own, and what they have written and read.
+ * The clients that work during one fault, each on a connection of its own, and the check of what they wrote and read.
  * Runs on: the clients' host. Touches: topics of its own, two kcat processes.
  */
 import { setTimeout as delay } from 'node:timers/promises'
-import type { Append } from '#src/tools/chaos/history.js'
 import { type Client, type ConsumedRecord, connect, StreamBusError, streamClient } from '#src/client/index.js'
+import { checkRecords, type Held } from '../chaos/checker.js'
+import { Ledger } from '../chaos/ledger.js'
+import { heldOf, readTopic } from '../chaos/read-topic.js'
 import type { Program } from '../kafka/program.js'
-import { type HostedCluster, serverOf } from './hosted-cluster.js'
+import { type Hosts, serverOf } from './hosts.js'
 import { startKcat } from './kcat.js'
 import { brokerIds } from './network.js'
 import { Progress } from './progress.js'
+import { waitFor } from './wait-for.js'
 
-export const partitionCount = 3
+const partitionCount = 3
+const partitions = [...Array(partitionCount).keys()]
 const sendPauseMs = 20
 const callPauseMs = 50
 /** Larger than a packet, and than the piece that kcat reads from its input at once. */
 const recordBytes = 1500
-
-const byPartition = <Item>(): Item[][] => Array.from({ length: partitionCount }, () => [])
-const valueOf = (id: number): string => `${id} `.padEnd(recordBytes, '.')
-export const idOf = (record: ConsumedRecord): number => Number.parseInt(record.text() ?? '', 10)
+const log = { promise: 'log', denseFrom: 0 } as const
+const derived = { promise: 'derived' } as const
 
 export class Clients {
   readonly topics: Readonly<Record<'ours' | 'kafka' | 'ledger' | 'keys', string>>
@@ -35,18 +37,19 @@ export class Clients {
     'Kafka producer': new Progress(partitionCount),
     'Kafka reader': new Progress(partitionCount),
   }
-  /** Of our producer, by partition. */
-  readonly appends = byPartition<Append>()
-  /** The ids that each reader of that topic got, by partition. */
-  readonly reads = { reader: byPartition<number>(), group: byPartition<number>(), kcat: byPartition<number>() }
-  /** By id. Both producers send the same ids at the same times. */
-  readonly sentAtMs: number[] = []
-  /** Whether each transaction was committed, by id. */
-  readonly commits: boolean[] = []
-  readonly stream = { appendedAtMs: [] as number[], read: [] as number[] }
+  /** Both producers send the same records at the same times. The places are those of ours. */
+  readonly records = new Ledger(recordBytes)
+  readonly transactions = new Ledger(10)
+  private readonly stream = new Ledger(10)
+  private readonly reads: Record<'reader' | 'group' | 'kcat' | 'stream', Held[]> = {
+    reader: [],
+    group: [],
+    kcat: [],
+    stream: [],
+  }
   /** What no single failed broker may cause. */
   readonly failures: string[] = []
-  private readonly cluster: HostedCluster
+  private readonly hosts: Hosts
   private readonly name: string
   private readonly order: readonly number[]
   private readonly open: { close(): Promise<void> }[] = []
@@ -56,15 +59,15 @@ export class Clients {
   private isClosed = false
 
   /** All of them begin at broker `first`. */
-  constructor(cluster: HostedCluster, name: string, first: number) {
-    this.cluster = cluster
+  constructor(hosts: Hosts, name: string, first: number) {
+    this.hosts = hosts
     this.name = name
     this.order = [first, ...brokerIds.filter((brokerId) => brokerId !== first)]
     this.topics = { ours: name, kafka: `${name}.kafka`, ledger: `${name}.ledger`, keys: `${name}.keys` }
   }
 
-  private get options(): HostedCluster['access'] & { readonly servers: string[] } {
-    return { servers: this.order.map(serverOf), ...this.cluster.access }
+  private get options(): Hosts['access'] & { readonly servers: string[] } {
+    return { servers: this.order.map(serverOf), ...this.hosts.access }
   }
 
   private async connect(): Promise<Client> {
@@ -79,7 +82,7 @@ export class Clients {
       const configs = name === this.topics.keys ? { 'key.index': 'latest' } : {}
       await admin.createTopic({ name, partitions: partitionCount, configs })
     }
-    await this.cluster.untilHealthy()
+    await this.hosts.untilHealthy()
     await this.startProducers()
     await Promise.all([this.startReaders(), this.startTransactions(), this.startCalls(), this.startStream()])
   }
@@ -104,16 +107,13 @@ export class Clients {
   private async startProducers(): Promise<void> {
     const producer = (await this.connect()).producer()
     const args = ['-P', '-K', ':', '-t', this.topics.kafka, '-X', 'enable.idempotence=true']
-    const kcat = startKcat(this.cluster, this.order, [...args, '-X', 'request.timeout.ms=3000'])
+    const kcat = startKcat(this.hosts, this.order, [...args, '-X', 'request.timeout.ms=3000'])
     this.kcats.push(kcat)
     this.repeat('producer', sendPauseMs, (id, nowMs) => {
-      this.sentAtMs.push(nowMs)
-      kcat.child.stdin.write(`${id}:${valueOf(id)}\n`)
-      const partition = id % partitionCount
-      const append: Append = { op: 'append', id, call: nowMs }
-      this.appends[partition]!.push(append)
-      const sent = producer.send({ topic: this.topics.ours, partition, value: valueOf(id) }).then(({ offset }) => {
-        append.offset = offset
+      const [partition, value] = [id % partitionCount, this.records.valueOf(this.records.add(nowMs))]
+      kcat.child.stdin.write(`${id}:${value}\n`)
+      const sent = producer.send({ topic: this.topics.ours, partition, value }).then(({ offset }) => {
+        this.records.store(id, { partition, offset })
         this.progress.producer.note(nowMs, partition)
       })
       void this.watch('producer', sent)
@@ -121,48 +121,44 @@ export class Clients {
   }
 
   private async startReaders(): Promise<void> {
-    const { reads, progress, topics, sentAtMs } = this
-    const take = (read: number[][], into: Progress, partition: number, id: number): void => {
-      read[partition]!.push(id)
-      into.note(sentAtMs[id]!, partition)
+    const { reads, progress, topics, records } = this
+    const take = (read: Held[], into: Progress, record: Held): void => {
+      read.push(record)
+      into.note(records.sentAtMs[Number.parseInt(record.value, 10)]!, record.partition)
     }
-    const follow = async (who: string, topic: string, group: string | undefined, read: number[][], into: Progress) => {
+    const follow = async (who: string, topic: string, group: string | undefined, read: Held[], into: Progress) => {
       const consumer = (await this.connect()).consumer({ topic, group, from: 'earliest' })
-      const eachRecord = (record: ConsumedRecord) => take(read, into, record.partition, idOf(record))
+      const eachRecord = (record: ConsumedRecord) => take(read, into, heldOf(record))
       void this.watch(who, consumer.run({ eachRecord, endOnSignal: false }))
     }
     await follow('reader', topics.ours, undefined, reads.reader, progress.reader)
     await follow('group', topics.ours, this.name, reads.group, progress.group)
     // kcat doesn't say which record was acknowledged, so a reader sees its progress.
-    await follow("reader of kcat's records", topics.kafka, undefined, byPartition(), progress['Kafka producer'])
-    const args = ['-C', '-u', '-q', '-t', topics.ours, '-o', 'beginning', '-f', '%p %s\\n']
+    await follow("reader of kcat's records", topics.kafka, undefined, [], progress['Kafka producer'])
+    const args = ['-C', '-u', '-q', '-t', topics.ours, '-o', 'beginning', '-f', '%p %o %s\\n']
     const onLine = (line: string): void => {
-      const [partition, id] = line.split(' ', 2).map(Number)
-      take(reads.kcat, progress['Kafka reader'], partition!, id!)
+      const [key, offset, value] = line.split(' ') as [string, string, string]
+      take(reads.kcat, progress['Kafka reader'], { partition: Number(key), offset: Number(offset), key, value })
     }
-    this.kcats.push(startKcat(this.cluster, this.order, args, onLine))
+    this.kcats.push(startKcat(this.hosts, this.order, args, onLine))
   }
 
-  /** Each writes its id to every partition. Every fifth is aborted. */
+  /** Each writes one record to every partition. Every fifth is aborted. */
   private async startTransactions(): Promise<void> {
     const producer = (await this.connect()).producer({ transactionalId: this.name })
     const onPurpose = new Error('aborted on purpose')
     this.repeat('transactions', callPauseMs, async (id, nowMs) => {
+      const value = this.transactions.valueOf(this.transactions.add(nowMs))
       try {
         await producer.transaction(async (tx) => {
-          const records = byPartition().map((_, partition) => ({
-            topic: this.topics.ledger,
-            partition,
-            value: `${id}`,
-          }))
-          await tx.sendBatch(records)
+          await tx.sendBatch(partitions.map((partition) => ({ topic: this.topics.ledger, partition, value })))
           if (id % 5 === 4) throw onPurpose
         })
-        this.commits[id] = true
+        this.transactions.store(id)
         this.progress.transactions.note(nowMs)
       } catch (error) {
         if (error !== onPurpose && !(StreamBusError.is(error) && error.name === 'TRANSACTION_ABORTABLE')) throw error
-        this.commits[id] = false
+        this.transactions.aborted.add(id)
       }
     })
   }
@@ -196,16 +192,16 @@ export class Clients {
   private async startStream(): Promise<void> {
     const [writer, reader] = [streamClient(this.options), streamClient(this.options)]
     this.open.push(writer, reader)
-    const stream = writer.stream<number>(this.name)
+    const stream = writer.stream<string>(this.name)
     await stream.create()
-    this.repeat('stream writer', callPauseMs, (id, nowMs) => {
-      this.stream.appendedAtMs.push(nowMs)
-      return stream.append(id)
+    this.repeat('stream writer', callPauseMs, async (id, nowMs) => {
+      await stream.append(this.stream.valueOf(this.stream.add(nowMs)))
+      this.stream.store(id)
     })
     const read = async (): Promise<void> => {
-      for await (const id of reader.stream<number>(this.name).read()) {
-        this.stream.read.push(id)
-        this.progress.stream.note(this.stream.appendedAtMs[id]!)
+      for await (const value of reader.stream<string>(this.name).read()) {
+        this.reads.stream.push({ partition: 0, offset: this.reads.stream.length, key: '', value })
+        this.progress.stream.note(this.stream.sentAtMs[Number.parseInt(value, 10)]!)
       }
     }
     void this.watch('stream reader', read())
@@ -218,6 +214,31 @@ export class Clients {
     const [kcat] = this.kcats
     kcat!.child.stdin.end()
     if ((await kcat!.ended) !== 0) this.failures.push(`kcat could not deliver all records: ${kcat!.stderr.slice(-500)}`)
+  }
+
+  /** Call it after `stopWriting`. Readers and copies get time to catch up, which mends no record that is wrong. */
+  async judge(): Promise<void> {
+    const { records, stream, reads } = this
+    const waiting = () => records.sentAtMs.length - records.places.size
+    await waitFor('every record is acknowledged', () => (waiting() === 0 ? undefined : `${waiting()} are not`))
+    for (const [who, read] of Object.entries(reads)) {
+      await waitFor('each record is read once, in order', () =>
+        checkRecords(who, log, who === 'stream' ? stream : records, read),
+      )
+    }
+    const judgeCopy = (id: number) => waitFor(`broker ${id} holds each record once, in order`, () => this.checkCopy(id))
+    await Promise.all(brokerIds.map(judgeCopy))
+  }
+
+  private checkCopy(brokerId: number): Promise<void> {
+    return this.hosts.at(brokerId, async ({ client }) => {
+      const read = (topic: string) => readTopic(client, topic, AbortSignal.timeout(10_000))
+      checkRecords("our producer's records", log, this.records, await read(this.topics.ours))
+      checkRecords("kcat's records", derived, this.records, await read(this.topics.kafka))
+      const booked = Map.groupBy(await read(this.topics.ledger), ({ partition }) => partition)
+      for (const one of partitions)
+        checkRecords(`transactions in ${one}`, derived, this.transactions, booked.get(one) ?? [])
+    })
   }
 
   async close(): Promise<void> {

@@ -4,11 +4,11 @@
  */
 import { createInterface } from 'node:readline'
 import { Program } from '../kafka/program.js'
-import { type HostedCluster, kafkaPort } from './hosted-cluster.js'
+import { type Hosts, kafkaPort } from './hosts.js'
 import { nameOf } from './network.js'
 
 export function startKcat(
-  cluster: HostedCluster,
+  hosts: Hosts,
   brokerIds: readonly number[],
   args: readonly string[],
   onLine: (line: string) => void = () => {},
@@ -16,10 +16,10 @@ export function startKcat(
   const settings = {
     'bootstrap.servers': brokerIds.map((brokerId) => `${nameOf(brokerId)}:${kafkaPort}`).join(),
     'security.protocol': 'SASL_SSL',
-    'ssl.ca.location': cluster.caFile,
+    'ssl.ca.location': hosts.caFile,
     'sasl.mechanism': 'PLAIN',
     'sasl.username': 'test',
-    'sasl.password': cluster.access.token,
+    'sasl.password': hosts.access.token,
     'socket.timeout.ms': 3000,
     'socket.connection.setup.timeout.ms': 3000,
     'topic.metadata.refresh.interval.ms': 1000,

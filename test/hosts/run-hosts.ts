@@ -2,15 +2,14 @@
  * `npm run test:hosts`: a cluster and its clients on separate hosts, under the faults of real networks.
  * Runs on: a process of its own. Touches: network namespaces, and a temporary folder that stays after a failure.
  */
+import { faultsOf } from '../chaos/fault-table.js'
 import { checkOptions, chosenOption, hasFlag, numberOption } from '../support/options.js'
-import { type FaultName, faults } from './faults.js'
 import { runInNetwork } from './in-network.js'
 import { obstacle } from './network.js'
 import type { Plan } from './scenarios-main.js'
 
-// Object.keys forgets the type of the keys.
-const allFaults = Object.keys(faults) as FaultName[]
-const shortFaults: readonly FaultName[] = ['cut-from-clients', 'cut-from-peers', 'broken-link']
+const allFaults = faultsOf('hosts')
+const shortFaults = ['cut-from-clients', 'cut-from-peers', 'broken-link']
 const scenarios = new URL('./scenarios-main.js', import.meta.url)
 /** For each fault, beyond the time that it is held. */
 const hangsAfterMs = 180_000
@@ -27,7 +26,7 @@ const names = isShort && !hasFlag('--only') ? shortFaults : chosenOption('--only
 const holdMs = 1000 * numberOption('--seconds', isShort ? 0 : 10)
 
 /** Returns whether all of them passed. */
-function runOnNewCluster(names: readonly FaultName[]): Promise<boolean> {
+function runOnNewCluster(names: readonly string[]): Promise<boolean> {
   const plan: Plan = { names, holdMs, judgesGaps: hasFlag('--judge-gaps') }
   return runInNetwork(scenarios, plan, names.length * (holdMs + hangsAfterMs))
 }
@@ -38,7 +37,7 @@ if (reason !== undefined) {
   // CI also runs on machines without root. The long form is asked for by name, so it fails.
   process.exit(isShort ? 0 : 1)
 }
-const failed: FaultName[] = []
+const failed: string[] = []
 for (const group of isShort ? [names] : names.map((name) => [name])) {
   if (!(await runOnNewCluster(group))) failed.push(...group)
 }

@@ -10,7 +10,7 @@ const progressMs = 25_000
 /** `obstacle` returns what is still wrong, or undefined. A rejection counts as something wrong. */
 export async function waitFor(
   what: string,
-  obstacle: () => string | undefined | Promise<string | undefined>,
+  obstacle: () => string | void | Promise<string | void>,
   patienceMs = progressMs,
 ): Promise<void> {
   const endMs = performance.now() + patienceMs

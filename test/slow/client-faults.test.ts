@@ -17,7 +17,7 @@ import {
   StreamBusError,
 } from '#src/index.js'
 import { freePort } from '#src/tools/bench/free-port.js'
-import { BrokerProcess } from '../chaos/broker-process.js'
+import { type LocalBroker, startBrokerProcess } from '../support/broker-processes.js'
 import { type Random, seedOfRun, withSeedAsync } from '../../bench/support/random.js'
 import { type ConnectionPlan, TcpProxy } from '../support/tcp-proxy.js'
 import { until } from '../support/until.js'
@@ -176,7 +176,7 @@ function planOfConsumer(random: Random, connection: number): ConnectionPlan {
 describe('a client whose connections fail', () => {
   let folder: string
   const brokers: Broker[] = []
-  const processes: BrokerProcess[] = []
+  const processes: LocalBroker[] = []
   const proxies: TcpProxy[] = []
   const clients: Client[] = []
 
@@ -198,10 +198,9 @@ describe('a client whose connections fail', () => {
     return broker
   }
 
-  async function brokerProcess(port: number): Promise<BrokerProcess> {
-    const process = new BrokerProcess({ ...small, dataFolder: join(folder, 'data'), port })
+  async function brokerProcess(port: number): Promise<LocalBroker> {
+    const process = await startBrokerProcess({ ...small, dataFolder: join(folder, 'data'), port })
     processes.push(process)
-    await process.ready
     return process
   }
 
@@ -260,13 +259,13 @@ describe('a client whose connections fail', () => {
     await withSeedAsync(seedOfRun(), `npm test -- ${thisFile}`, async (random) => {
       const metadata = produceNumbers(client, 't', (count) => count === 4000, 2, random)
       await until('records read', () => reader.count > 100)
-      process.kill(first.pid, 'SIGSTOP')
+      first.freeze()
       const connectionsBefore = proxy.connectionCount
       await until('both connect again', () => proxy.connectionCount >= connectionsBefore + 2)
-      process.kill(first.pid, 'SIGCONT')
+      first.thaw()
       await until('more records read', () => reader.count > 200)
       await first.kill()
-      await brokerProcess(port)
+      await first.start()
       const all = await metadata
       await reader.stopAfter(4000)
       expectExactly(reader, all)

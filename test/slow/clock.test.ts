@@ -7,20 +7,18 @@ import { expect } from 'chai'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { fileURLToPath } from 'node:url'
 import { type Client, connect } from '#src/client/index.js'
-import { BrokerProcess } from '../chaos/broker-process.js'
+import { type LocalBroker, logOf, startBrokerProcess } from '../support/broker-processes.js'
 import { JsonSocket } from '../support/json-socket.js'
 import { until } from '../support/until.js'
 
-const clockFile = fileURLToPath(new URL('../support/shifted-clock.js', import.meta.url))
 /** Less than the hour by which records may be ahead of the broker's clock. */
 const setBackMs = 1_800_000
 const dayMs = 86_400_000
 
 describe('a broker whose clock is set', () => {
   let folder: string
-  let broker: BrokerProcess
+  let broker: LocalBroker
   let client: Client
 
   beforeEach(async () => {
@@ -31,13 +29,10 @@ describe('a broker whose clock is set', () => {
   async function start(shiftMs: number): Promise<void> {
     setClock(shiftMs)
     const small = { journalMemoryBytes: 4 << 20, shards: 1, pinShards: false, retentionCheckIntervalMs: 50 } as const
-    broker = new BrokerProcess(
-      { dataFolder: join(folder, 'data'), port: 0, ...small },
-      { STREAMBUS_TEST_CLOCK: join(folder, 'clock') },
-      [],
-      ['--import', clockFile],
+    broker = await startBrokerProcess(
+      { dataFolder: join(folder, 'data'), ...small },
+      { clockFile: join(folder, 'clock') },
     )
-    await broker.ready
     client = await connect({ server: broker.server, requestTimeoutMs: 5000 })
   }
 
@@ -104,9 +99,9 @@ describe('a broker whose clock is set', () => {
     await produce(50)
     setClock(30 * dayMs)
     // The shard and the metadata worker each warn, in either order.
-    await until(() => broker.complaint.includes('retention by time') && broker.complaint.includes('nothing expires'))
-    expect(broker.complaint).to.match(/warn: .*clock.*30\.0 days.*retention/)
-    expect(broker.complaint).to.match(/warn: .*30 days ahead.*nothing expires for 24 h/)
+    await until(() => logOf(broker).includes('retention by time') && logOf(broker).includes('nothing expires'))
+    expect(logOf(broker)).to.match(/warn .*clock.*30\.0 days.*retention/)
+    expect(logOf(broker)).to.match(/warn .*30 days ahead.*nothing expires for 24 h/)
     // Retention goes on to look, and to take what is too much.
     const producer = client.producer()
     await until(async () => {
@@ -126,8 +121,8 @@ describe('a broker whose clock is set', () => {
     await produce(5)
     for (let run = 0; run < 2; run++) {
       await restart(8 * dayMs)
-      await until(() => broker.complaint.includes('nothing expires'))
-      expect(broker.complaint).to.match(/warn: .*8 days ahead.*nothing expires for 24 h.*maxExpiryHoldMs=0/)
+      await until(() => logOf(broker).includes('nothing expires'))
+      expect(logOf(broker)).to.match(/warn .*8 days ahead.*nothing expires for 24 h.*maxExpiryHoldMs=0/)
       const producer = client.producer()
       const before = await startOf('by-size')
       await until(async () => {

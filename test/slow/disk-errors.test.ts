@@ -12,7 +12,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { BrokerOptions } from '#src/broker/start-broker.js'
 import { type Client, connect } from '#src/client/index.js'
-import { BrokerProcess } from '../chaos/broker-process.js'
+import { type LocalBroker, logOf, pidOf, startBrokerProcess } from '../support/broker-processes.js'
+import { until } from '../support/until.js'
 import { InjectedErrors, type Injection } from '../support/injected-errors.js'
 import { JsonSocket } from '../support/json-socket.js'
 
@@ -88,7 +89,7 @@ const cases: readonly Case[] = [
 describe('a disk that fails under a broker', () => {
   let folder: string
   let dataFolder: string
-  let broker: BrokerProcess
+  let broker: LocalBroker
   let client: Client
   let socket: JsonSocket
   let injected: InjectedErrors | undefined
@@ -115,22 +116,20 @@ describe('a disk that fails under a broker', () => {
   })
 
   async function start(options: BrokerOptions = {}): Promise<void> {
-    broker = new BrokerProcess({
+    broker = await startBrokerProcess({
       dataFolder,
-      port: 0,
       shards: shardCount,
       pinShards: false,
       journalMemoryBytes: 4 * MiB,
       volatileMemoryBytes: 2 * MiB,
       ...options,
     })
-    await broker.ready
     client = await connect({ server: broker.server })
     socket = await JsonSocket.open(broker.server)
   }
 
   async function inject(injection: Omit<Injection, 'error'> & Partial<Injection>): Promise<void> {
-    injected = await InjectedErrors.into(broker.pid, { error: 'EIO', ...injection })
+    injected = await InjectedErrors.into(pidOf(broker), { error: 'EIO', ...injection })
   }
 
   async function heal(): Promise<void> {
@@ -186,10 +185,9 @@ describe('a disk that fails under a broker', () => {
     return partitions.find((one) => one.partition === partition)!.partitionId % shardCount
   }
 
-  /** Its log comes through a pipe. */
   async function said(word: RegExp): Promise<void> {
-    for (let waitedMs = 0; waitedMs < 60_000 && !word.test(broker.complaint); waitedMs += 10) await pause()
-    expect(broker.complaint).to.match(word)
+    for (let waitedMs = 0; waitedMs < 60_000 && !word.test(logOf(broker)); waitedMs += 10) await pause()
+    expect(logOf(broker)).to.match(word)
   }
 
   const get = (path: string): Promise<Response> => fetch(`http://${broker.server}${path}`)
@@ -212,7 +210,7 @@ describe('a disk that fails under a broker', () => {
       expect(injected!.count).to.be.at.least(1)
       there.push(...(await produceAll(1, there.length, 60)))
       const named = path.replaceAll('.', '\\.').replace(/\\\.new$/, '(\\.new)?')
-      const word = new RegExp(`error: shard ${shard} takes no writes any more: ${named}: ${says}`)
+      const word = new RegExp(`error shard ${shard} takes no writes any more: ${named}: ${says}`)
       await said(word)
       const health = await get('/health/ready')
       expect(health.status).to.equal(503)
@@ -224,7 +222,7 @@ describe('a disk that fails under a broker', () => {
       await heal()
       expect(await produce(0, 999), 'until a restart').to.equal('KAFKA_STORAGE_ERROR')
       await restart(index % 2 === 0 ? 'kill' : 'stop')
-      expect(broker.complaint).not.to.contain('error: ')
+      expect(logOf(broker)).not.to.match(/^\S+ error /m)
       expect(await offlineShards()).to.deep.equal([])
       // What was refused may be there, but nothing between and nothing twice.
       const kept = await read(0)
@@ -243,7 +241,7 @@ describe('a disk that fails under a broker', () => {
     await client.admin().createTopic({ name: 't', partitions: 2 })
     const here = [await produceAll(0, 0, 150), await produceAll(1, 0, 150)]
     expect(injected!.count).to.be.at.least(1)
-    await said(/warn: .*shard-0\.journal: filling ahead of the commits failed: EIO/)
+    await said(/warn .*shard-0\.journal: filling ahead of the commits failed: EIO/)
     expect(await offlineShards()).to.deep.equal([])
     await restart('kill')
     expect([await read(0), await read(1)]).to.deep.equal(here)
@@ -272,7 +270,7 @@ describe('a disk that fails under a broker', () => {
     await inject({ calls: ['pread64', 'preadv'], paths: [path] })
     const answer = await socket.ask({ op: 'fetch', topic: 't', partition: 0, offset: 0 })
     expect((answer['error'] as { name: string }).name).to.equal('KAFKA_STORAGE_ERROR')
-    await said(/error: a read failed: .*t-0\/0+\.log: read of \d+ bytes at 0 failed: EIO/)
+    await said(/error a read failed: .*t-0\/0+\.log: read of \d+ bytes at 0 failed: EIO/)
     expect(await read(1)).to.have.lengthOf(10)
     numbers.push(...(await produceAll(0, 10, 1)))
     expect(await offlineShards()).to.deep.equal([])
@@ -293,7 +291,8 @@ describe('a disk that fails under a broker', () => {
         () => expect.fail('it was created'),
         () => undefined,
       )
-    expect(await broker.ended).to.equal(70)
+    await until('the broker ends', () => broker.pid === undefined)
+    expect(broker.lastEnd).to.equal('exit code 70')
     await said(/data\/metadata\/.*: write at \d+ failed: EIO/)
     await heal()
     await restart('kill')
@@ -309,8 +308,9 @@ describe('a disk that fails under a broker', () => {
     await inject({ calls: writes, paths: [path] })
     socket.close()
     await client.close()
-    expect(await broker.stop()).to.equal(0)
-    await said(/error: shard 1 takes no writes any more: .*shard-1\.journal: write at \d+ failed: EIO/)
+    await broker.stop()
+    expect(broker.lastEnd).to.equal('exit code 0')
+    await said(/error shard 1 takes no writes any more: .*shard-1\.journal: write at \d+ failed: EIO/)
     await heal()
     await start()
     expect(await read(0)).to.deep.equal(numbers)

@@ -10,7 +10,7 @@ import { join } from 'node:path'
 import { type Broker, type BrokerOptions, startBroker } from '#src/broker/start-broker.js'
 import type { TestHooks } from '#src/broker/test-hooks.js'
 import { type Client, connect } from '#src/client/index.js'
-import { BrokerProcess } from '../chaos/broker-process.js'
+import { startBrokerProcess } from '../support/broker-processes.js'
 import { type Random, seedOfRun, withSeedAsync } from '../../bench/support/random.js'
 import { until } from '../support/until.js'
 
@@ -119,8 +119,9 @@ describe('deleted topics', () => {
 
   /** Topics come and go for a while; what is kept is there after each kill. */
   async function killedRound(random: Random, round: number, kept: string[]): Promise<void> {
-    const child = new BrokerProcess(options(random.pick([5, 50, 300])))
-    await child.ready
+    const { testHooks, ...config } = options(random.pick([5, 50, 300]))
+    const program = [`${import.meta.dirname}/../support/hooked-broker-main.js`, JSON.stringify(testHooks)]
+    const child = await startBrokerProcess(config, { program })
     const client = await connect({ server: child.server })
     if (kept.length > 0) expect(await valuesOf(client, 'kept')).to.deep.equal(kept)
     for (let count = random.between(2, 12); count > 0; count--) {

@@ -6,18 +6,16 @@ import { expect } from 'chai'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { fileURLToPath } from 'node:url'
 import { type Client, connect } from '#src/client/index.js'
-import { BrokerProcess } from '../chaos/broker-process.js'
+import { type LocalBroker, startBrokerProcess } from '../support/broker-processes.js'
 import { recordsOnDisk } from '../support/keyed-history.js'
 import { until } from '../support/until.js'
 
-const clockFile = fileURLToPath(new URL('../support/shifted-clock.js', import.meta.url))
 const dayMs = 86_400_000
 
 describe('the tombstones of a compacted topic', () => {
   let folder: string
-  let broker: BrokerProcess | undefined
+  let broker: LocalBroker | undefined
   let client: Client | undefined
 
   async function stop(): Promise<void> {
@@ -29,13 +27,10 @@ describe('the tombstones of a compacted topic', () => {
     await stop()
     writeFileSync(join(folder, 'clock'), String(day * dayMs))
     const often = { retentionCheckIntervalMs: 20, compactionCheckIntervalMs: 20, maxExpiryHoldMs: 0 }
-    broker = new BrokerProcess(
-      { dataFolder: join(folder, 'data'), port: 0, shards: 1, pinShards: false, ...often },
-      { STREAMBUS_TEST_CLOCK: join(folder, 'clock') },
-      [],
-      ['--import', clockFile],
+    broker = await startBrokerProcess(
+      { dataFolder: join(folder, 'data'), shards: 1, pinShards: false, ...often },
+      { clockFile: join(folder, 'clock') },
     )
-    await broker.ready
     client = await connect(broker.server)
     return client
   }

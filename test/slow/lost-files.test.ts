@@ -20,7 +20,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { BrokerOptions } from '#src/broker/start-broker.js'
 import { type Client, connect, StreamBusError } from '#src/client/index.js'
-import { BrokerProcess } from '../chaos/broker-process.js'
+import { type LocalBroker, logOf, startBrokerProcess } from '../support/broker-processes.js'
 import { JsonSocket } from '../support/json-socket.js'
 
 const MiB = 2 ** 20
@@ -29,7 +29,7 @@ const valueBytes = 1000
 describe('files that are lost', () => {
   let folder: string
   let dataFolder: string
-  let broker: BrokerProcess
+  let broker: LocalBroker
   let client: Client
 
   beforeEach(() => {
@@ -44,16 +44,14 @@ describe('files that are lost', () => {
   })
 
   async function start(options: BrokerOptions = {}): Promise<void> {
-    broker = new BrokerProcess({
+    broker = await startBrokerProcess({
       dataFolder,
-      port: 0,
       shards: 1,
       pinShards: false,
       journalMemoryBytes: 4 * MiB,
       volatileMemoryBytes: 2 * MiB,
       ...options,
     })
-    await broker.ready
     client = await connect({ server: broker.server })
   }
 
@@ -99,6 +97,7 @@ describe('files that are lost', () => {
       unlinkSync(journal)
       const refusal = await refusalOf(start())
       expect(refusal).to.contain(`${journal} is missing`).and.contain(`${journal}.lost`)
+      expect(refusal, 'a stack trace').not.to.match(/^ +at /m)
       expect(await refusalOf(start()), 'again').to.contain('is missing')
       writeFileSync(`${journal}.lost`, '')
       await start()
@@ -152,7 +151,7 @@ describe('files that are lost', () => {
     for (const path of [headless!, cut!, removed!]) {
       expect(await errorAt(path), path).to.be.oneOf(['SEGMENT_DAMAGED', 'KAFKA_STORAGE_ERROR'])
       // At most one line a second.
-      while (!broker.complaint.includes(path)) await errorAt(path)
+      while (!logOf(broker).includes(path)) await errorAt(path)
     }
     socket.close()
     const failed = await readAll().then(
@@ -192,7 +191,7 @@ describe('files that are lost', () => {
         )
       }
       expect(refused.name).to.be.oneOf(['DISK_RESERVE_REACHED', 'REQUEST_TIMED_OUT'])
-      while (!/warn: .*the reserve is .*writes are refused/.test(broker.complaint)) await pause()
+      while (!/warn .*the reserve is .*writes are refused/.test(logOf(broker))) await pause()
       // Somebody else takes the rest.
       const filler = join(mount, 'filler')
       const { bavail, bsize } = statfsSync(mount)

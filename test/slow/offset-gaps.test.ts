@@ -7,7 +7,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'n
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type Client, connect, type ConsumerOptions } from '#src/client/index.js'
-import { BrokerProcess } from '../chaos/broker-process.js'
+import { type LocalBroker, startBrokerProcess } from '../support/broker-processes.js'
 import { compacted } from '../support/compaction.js'
 
 const recordCount = 400
@@ -16,7 +16,7 @@ const isKept = (offset: number): boolean => offset % 10 === 4
 
 describe('a topic with gaps between its offsets', () => {
   let folder: string
-  let broker: BrokerProcess
+  let broker: LocalBroker
   let client: Client
 
   beforeEach(() => {
@@ -30,8 +30,7 @@ describe('a topic with gaps between its offsets', () => {
   })
 
   async function start(): Promise<void> {
-    broker = new BrokerProcess({ dataFolder: folder, port: 0, shards: 1, pinShards: false })
-    await broker.ready
+    broker = await startBrokerProcess({ dataFolder: folder, shards: 1, pinShards: false })
     client = await connect({ server: broker.server })
   }
 

@@ -7,16 +7,18 @@ import { once } from 'node:events'
 import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import type { LocalCluster } from '#src/tools/local-cluster/local-cluster.js'
 import { installedProject } from '../../bench/support/installed-project.js'
+import { createBrokers, endOf, kill } from '../support/broker-processes.js'
 import { frontEnds } from '../support/gateway-fixture.js'
 import { checkOptions, chosenOption, endWith } from '../support/options.js'
 import { electionConfig } from '../support/test-clusters.js'
-import { type Brokers, oneBroker, threeBrokers } from './brokers.js'
+import { brokerConfig } from './workload.js'
 
 const targets = [...frontEnds, 'cluster'] as const
 type Target = (typeof targets)[number]
 /** Three cases last as long as a long poll. */
-const config = { maxFetchWaitMs: 2000, ...electionConfig({}) }
+const config = { ...brokerConfig, maxFetchWaitMs: 2000, ...electionConfig({}) }
 /** These cases allow the broker and themselves a second or less, so they run apart from the others. */
 const timedCases = 'TTL|Expir|expir|large payload appropriately|offset=now.*long-poll|long-poll.*offset=now'
 /**
@@ -40,7 +42,7 @@ checkOptions(`npm run test:streams -- [options]
   --cases KIND    only the timed ones, which need a quiet machine, or the untimed ones`)
 const suite = installedProject('test/streams/suite')
 const folder = mkdtempSync(join(tmpdir(), 'streambus-streams-'))
-const started = new Map<Target, Brokers>()
+const started = new Map<Target, LocalCluster>()
 
 async function runCases(target: Target, kind: Kind): Promise<Case[]> {
   const { pattern, atOnce } = kinds[kind]
@@ -62,9 +64,9 @@ async function runCases(target: Target, kind: Kind): Promise<Case[]> {
 }
 
 async function start(target: Target): Promise<void> {
-  const own = join(folder, target)
-  const starting = target === 'cluster' ? threeBrokers(own, config) : oneBroker(own, { ...config, frontEnd: target })
-  started.set(target, await starting)
+  const shape = target === 'cluster' ? { config } : { size: 1, config: { ...config, frontEnd: target } }
+  started.set(target, await createBrokers({ folder: join(folder, target), ...shape }))
+  await started.get(target)!.startAll()
 }
 
 async function judge(target: Target, kind: Kind): Promise<void> {
@@ -92,7 +94,12 @@ await endWith(async () => {
       await onEach((target) => judge(target, kind))
     }
   } finally {
-    await Promise.all([...started.values()].map((brokers) => brokers.close()))
+    const brokers = [...started.values()].flatMap((cluster) => cluster.brokers)
+    for (const broker of brokers.filter(({ pid }) => pid === undefined)) {
+      console.error(endOf(broker))
+      process.exitCode = 1
+    }
+    await kill(...brokers)
     rmSync(folder, { recursive: true, force: true })
   }
 })

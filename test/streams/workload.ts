@@ -13,6 +13,7 @@ type Message = readonly [writer: number, number: number, padding: string]
 type Sent = RequestOptions & { readonly body?: string }
 type Answer = Pick<IncomingMessage, 'headers'> & { readonly status: number; readonly text: string }
 
+export const brokerConfig = { shards: 2, journalMemoryBytes: 32 << 20, diskReserveBytes: 0 }
 const writerCount = 40
 const streams = Array.from({ length: writerCount / 2 }, (_, stream) => stream)
 /** Two on average. From three on, a record no longer lists them all. */

@@ -6,4 +6,8 @@ import { loadProduct } from './cached-product.js'
 
 const { runBroker } = await loadProduct('run-broker').runBroker()
 const [configFile, diskModule] = process.argv.slice(2)
-process.exitCode = await runBroker({ configFile, ...(diskModule === undefined ? {} : { diskModule }) })
+const report = (error: Error): number => {
+  console.error(String(error))
+  return 1
+}
+process.exit(await runBroker({ configFile, ...(diskModule && { diskModule }) }).catch(report))

@@ -16,6 +16,10 @@ export interface BrokerOverrides {
   readonly env?: Readonly<Record<string, string>>
   /** The full Node.js argument list, for running another script. */
   readonly args?: (configFile: string) => readonly string[]
+  /** A command that runs Node.js in its own place, such as `ip netns exec NAME`. */
+  readonly wrapper?: readonly string[]
+  /** Replaces the request to /health/ready, for a broker that has TLS or is not on loopback. */
+  readonly isReady?: () => Promise<boolean>
 }
 
 export type BrokerEvent = { readonly broker: LocalBroker } & (
@@ -46,10 +50,11 @@ export class LocalBroker {
   readonly port: number
   readonly peerPort: number
   readonly server: string
-  readonly dataFolder: string
   readonly logFile: string
   /** Read at each start. */
   overrides: BrokerOverrides = {}
+  /** How the latest process ended, such as `SIGKILL` or `exit code 0`. */
+  lastEnd: string | undefined
   private readonly options: LocalBrokerOptions
   private child: ChildProcess | undefined
   private gone = Promise.resolve()
@@ -67,8 +72,11 @@ export class LocalBroker {
     this.port = options.config.port
     this.peerPort = options.config.peerPort
     this.server = `127.0.0.1:${this.port}`
-    this.dataFolder = join(options.folder, 'data')
     this.logFile = join(options.folder, 'broker.log')
+  }
+
+  get dataFolder(): string {
+    return this.overrides.config?.dataFolder ?? join(this.options.folder, 'data')
   }
 
   get pid(): number | undefined {
@@ -135,8 +143,9 @@ export class LocalBroker {
     const configFile = this.writeConfig()
     const log = this.openLog()
     const args = this.overrides.args?.(configFile) ?? [...this.options.program, 'broker', '--config', configFile]
+    const [command, ...words] = [...(this.overrides.wrapper ?? []), process.execPath, ...args]
     // Use a separate process group, so that Ctrl-C reaches only the parent, which decides when its brokers stop.
-    const child = spawn(process.execPath, args, {
+    const child = spawn(command!, words, {
       stdio: ['ignore', 'ignore', log],
       detached: process.platform !== 'win32',
       env: { ...withoutOwnVariables(process.env), ...this.overrides.env },
@@ -145,7 +154,7 @@ export class LocalBroker {
     killWithParent(child)
     this.child = child
     this.isStopped = false
-    this.failure = this.readyAtMs = undefined
+    this.failure = this.readyAtMs = this.lastEnd = undefined
     this.gone = new Promise<string>((resolve) => {
       child.on('error', ({ message }) => resolve(message))
       child.once('exit', (code, signal) => resolve(signal ?? `exit code ${code}`))
@@ -177,8 +186,10 @@ export class LocalBroker {
   }
 
   private async reportsReady(): Promise<boolean> {
+    if (this.overrides.isReady !== undefined) return this.overrides.isReady()
     try {
-      const answer = await fetch(`http://${this.server}/health/ready`, { signal: AbortSignal.timeout(2000) })
+      const request = { headers: { connection: 'close' }, signal: AbortSignal.timeout(2000) }
+      const answer = await fetch(`http://${this.server}/health/ready`, request)
       this.notReadyReason = (await answer.text()).trim()
       return answer.ok
     } catch {
@@ -189,6 +200,7 @@ export class LocalBroker {
 
   private onEnd(how: string): void {
     this.child = undefined
+    this.lastEnd = how
     if (this.isStopped) return
     const { restartAfterMs, onEvent } = this.options
     const wasSteady = this.readyAtMs !== undefined && performance.now() - this.readyAtMs > steadyMs

@@ -38,22 +38,13 @@ checkOptions(`npm run chaos -- archive [options]: backups, tiering and regions o
 
 const isShort = hasFlag('--short')
 const [store] = chosenOption('--store', ['folder', 's3'])
-const names = chosenStages()
+const names = isShort && !hasFlag('--only') ? shortStages : chosenOption('--only', Object.keys(stages))
 const seed = numberOption('--seed', seedOfRun())
 const folder = mkdtempSync(join(tmpdir(), 'streambus-chaos-archive-'))
 let fail: (reason: string) => void
 const failed = new Promise<never>((_, reject) => {
   fail = (reason) => reject(new Error(reason))
 })
-
-function chosenStages(): readonly string[] {
-  if (!hasFlag('--only')) return isShort ? shortStages : Object.keys(stages)
-  const chosen = process.argv[process.argv.indexOf('--only') + 1].split(',')
-  const unknown = chosen.find((name) => !Object.hasOwn(stages, name))
-  if (unknown !== undefined)
-    throw new Error(`--only has ${unknown}; expected some of ${Object.keys(stages).join(', ')}`)
-  return chosen
-}
 
 async function play(name: string, stage: () => Promise<string>): Promise<void> {
   const startMs = performance.now()

@@ -3,19 +3,18 @@
  * Runs on: the process of a chaos run. Touches: those processes, their folder.
  */
 import { rmSync } from 'node:fs'
-import { fileURLToPath } from 'node:url'
 import type { ArchiveStatus } from '#core/archive/archive-api.js'
 import type { ClusterDocument } from '#core/cluster/status/cluster-document.js'
 import { type Client, connect } from '#src/client/index.js'
 import { firstProblemIn } from '#src/tools/chaos/cluster-health.js'
 import type { BrokerOverrides, LocalBroker } from '#src/tools/local-cluster/local-broker.js'
-import { LocalCluster } from '#src/tools/local-cluster/local-cluster.js'
+import type { LocalCluster } from '#src/tools/local-cluster/local-cluster.js'
+import { createBrokers, kill, onCrash } from '../../support/broker-processes.js'
 import { runCli } from '../../support/run-cli.js'
 import { until } from '../../../bench/support/until.js'
 
 export const patienceMs = 60_000
 const statusPauseMs = 100
-const programFile = fileURLToPath(new URL('../../../../bin/streambus.js', import.meta.url))
 const config = {
   shards: 2,
   journalMemoryBytes: 32 << 20,
@@ -48,18 +47,8 @@ export class Region {
 
   /** Starts nothing. */
   static async create({ name, folder, size, overrides, fail }: RegionOptions): Promise<Region> {
-    const cluster = await LocalCluster.create({
-      program: [programFile],
-      folder,
-      size,
-      config: size === 1 ? { ...config, clusterPeers: [], clusterSecret: '' } : config,
-      overrides: () => overrides,
-      onEvent(event) {
-        if (event.kind !== 'died' || event.how === 'SIGKILL') return
-        fail(`broker ${event.broker.id} of ${name} ended with ${event.how}:\n${event.broker.logTail(20)}`)
-      },
-    })
-    return new Region(name, cluster)
+    const onEvent = onCrash((reason) => fail(`in ${name}, ${reason}`))
+    return new Region(name, await createBrokers({ folder, size, config, onEvent }, overrides))
   }
 
   /** Runs a command with --json, and returns its result. It throws unless the command succeeds. */
@@ -109,7 +98,7 @@ export class Region {
 
   /** kill -9; they stay down. */
   async kill(brokers: readonly LocalBroker[] = this.cluster.brokers): Promise<void> {
-    await Promise.all(brokers.flatMap((broker) => [broker.kill(), broker.stop()]))
+    await kill(...brokers)
   }
 
   async loseDisks(brokers: readonly LocalBroker[] = this.cluster.brokers): Promise<void> {

@@ -6,21 +6,20 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'n
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
-import { fileURLToPath } from 'node:url'
 import { preciseSpanText } from '#core/base/text/quantities.js'
 import { percentileMs } from '#src/tools/chaos/chaos-report.js'
 import { waitUntilHealthy } from '#src/tools/chaos/cluster-health.js'
 import { exportHistories } from '#src/tools/chaos/history.js'
 import { Testbed } from '#src/tools/chaos/testbed.js'
 import { Workload } from '#src/tools/chaos/workload.js'
-import type { BrokerEvent, BrokerOverrides, LocalBroker } from '#src/tools/local-cluster/local-broker.js'
-import { LocalCluster } from '#src/tools/local-cluster/local-cluster.js'
+import type { BrokerEvent } from '#src/tools/local-cluster/local-broker.js'
+import type { LocalCluster } from '#src/tools/local-cluster/local-cluster.js'
+import { createBrokers, kill, type Launch, stopCleanly } from '../../support/broker-processes.js'
 import { judgeHistories, withoutGo } from '../../support/porcupine.js'
 import { Random } from '../../../bench/support/random.js'
 import { Ballast } from './ballast.js'
 import { GroupWitness } from './group-witness.js'
 
-const program = [fileURLToPath(new URL('../../../../bin/streambus.js', import.meta.url))]
 const config = { chaos: true, shards: 2, journalMemoryBytes: 32 << 20, retentionCheckIntervalMs: 1000 }
 const load = { partitions: 6, recordsPerSecond: 200, recordBytes: 200 }
 const patienceMs = 60_000
@@ -29,7 +28,7 @@ export interface ArenaOptions {
   /** Of the npm script. */
   readonly name: string
   readonly seed: number
-  readonly overrides?: (folder: string, brokerId: number) => BrokerOverrides
+  readonly launch?: Launch
   /** Returns what it did, such as "12 faults". */
   play(arena: Arena): Promise<string>
 }
@@ -96,17 +95,6 @@ export class Arena {
     if (workload.firstFailure !== undefined) throw new Error(`a record failed: ${workload.firstFailure}`)
   }
 
-  /** kill -9; it stays down. */
-  async kill(broker: LocalBroker): Promise<void> {
-    await Promise.all([broker.kill(), broker.stop()])
-  }
-
-  async stopCleanly(broker: LocalBroker): Promise<void> {
-    await broker.stop()
-    const log = broker.logTail()
-    if (!log.includes('stopped cleanly')) throw new Error(`broker ${broker.id} did not stop cleanly:\n${log}`)
-  }
-
   private async untilHealthy(): Promise<void> {
     await this.cluster.untilReady(patienceMs)
     const trouble = await waitUntilHealthy(this.testbed.brokerConnections, patienceMs)
@@ -119,16 +107,15 @@ export class Arena {
     await this.verify()
     await this.witness.stop()
     await this.testbed.close()
-    await Promise.all(this.cluster.brokers.map((broker) => this.stopCleanly(broker)))
+    await Promise.all(this.cluster.brokers.map(stopCleanly))
     this.compareSegments()
     return `${played}, ${this.workload.acknowledged} records on all three copies; ${this.judge()}`
   }
 
   private async open(): Promise<void> {
     const { folder, options } = this
-    const overrides = (brokerId: number) => options.overrides?.(folder, brokerId) ?? {}
     const onEvent = (event: BrokerEvent) => this.onEvent(event)
-    this.cluster = await LocalCluster.create({ program, folder, config, overrides, onEvent })
+    this.cluster = await createBrokers({ folder, config, onEvent }, options.launch)
     await this.cluster.startAll()
     this.testbed = await Testbed.open({ servers: this.cluster.servers })
     this.ballast = new Ballast(this.testbed)
@@ -183,12 +170,12 @@ export class Arena {
   }
 
   /** Any part may be missing after a failed start. */
-  private async keepEvidence(this: Partial<Arena> & Pick<Arena, 'folder' | 'kill'>): Promise<void> {
+  private async keepEvidence(this: Partial<Arena> & Pick<Arena, 'folder'>): Promise<void> {
     const documents = await Promise.all(
       this.testbed?.brokerConnections.map((brokerConnection) => brokerConnection.document().catch(String)) ?? [],
     )
     writeFileSync(join(this.folder, 'status.json'), JSON.stringify(documents, null, 2))
-    await Promise.all(this.cluster?.brokers.map((broker) => this.kill(broker)) ?? [])
+    await kill(...(this.cluster?.brokers ?? []))
     exportHistories(this.workload?.histories ?? [], join(this.folder, 'history'))
   }
 }

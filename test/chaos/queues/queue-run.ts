@@ -10,10 +10,9 @@ import { fileURLToPath } from 'node:url'
 import { type Client, connect, type Queue } from '#src/client/index.js'
 import { pendingDeadLetters } from '#src/client/processing/dead-letter-reader.js'
 import { renewJobs } from '#src/client/queues/queue-calls.js'
-import type { LocalBroker } from '#src/tools/local-cluster/local-broker.js'
-import { LocalCluster } from '#src/tools/local-cluster/local-cluster.js'
+import type { LocalCluster } from '#src/tools/local-cluster/local-cluster.js'
 import { Random } from '../../../bench/support/random.js'
-import { rollBack } from '../../support/roll-back.js'
+import { createBrokers, cutPower, kill, onCrash } from '../../support/broker-processes.js'
 import type { LongRun } from '../in-folder.js'
 import { type AttemptEvent, type JobValue, maxAttempts, queueName } from './attempts.js'
 import { judgeQueue, type SeenLetter } from './queue-verdict.js'
@@ -68,7 +67,7 @@ export class QueueRun implements LongRun<string> {
     if (this.raw !== undefined) this.raw.isStopped = true
     for (const child of this.workers.values()) child.kill('SIGKILL')
     await this.client?.close({ timeoutMs: 1 }).catch(() => undefined)
-    await this.kill(this.cluster?.brokers ?? [])
+    await kill(...(this.cluster?.brokers ?? []))
   }
 
   private async play(): Promise<string> {
@@ -96,20 +95,10 @@ export class QueueRun implements LongRun<string> {
   private async open(): Promise<Queue<JobValue>> {
     const { brokerCount: size, withoutSync, isOrdered } = this.options
     mkdirSync(join(this.folder, 'attempts'), { recursive: true })
-    this.cluster = await LocalCluster.create({
-      program: [],
-      folder: this.folder,
-      size,
-      config: { shards: 2, journalMemoryBytes: 32 << 20, ...(size === 1 ? { clusterPeers: [] } : {}) },
-      overrides: (id) => ({
-        env: { STREAMBUS_TEST_SIDE_FILE: this.sideFileOf(id), STREAMBUS_TEST_NO_DSYNC: withoutSync ? '1' : '0' },
-        args: (configFile) => [fileAt('../cluster/power-broker.js'), configFile],
-      }),
-      onEvent: (event) => {
-        if (event.kind !== 'died' || event.how === 'SIGKILL') return
-        this.fail(new Error(`broker ${event.broker.id} ended with ${event.how}:\n${event.broker.logTail(20)}`))
-      },
-    })
+    const config = { shards: 2, journalMemoryBytes: 32 << 20 }
+    const onEvent = onCrash((reason) => this.fail(new Error(reason)))
+    const powerCuts = withoutSync ? 'canary' : 'synced'
+    this.cluster = await createBrokers({ folder: this.folder, size, config, onEvent }, { powerCuts })
     await this.cluster.startAll()
     this.client = await connect({ servers: this.cluster.servers })
     const queue = this.client.queue<JobValue>(queueName, { partitions: 3 })
@@ -123,10 +112,6 @@ export class QueueRun implements LongRun<string> {
       'share.record.lock.duration.ms': 1000,
     })
     return queue
-  }
-
-  private sideFileOf(brokerId: number): string {
-    return join(this.folder, `side-${brokerId}`)
   }
 
   private async add(queue: Queue<JobValue>): Promise<void> {
@@ -182,18 +167,12 @@ export class QueueRun implements LongRun<string> {
       return void child.kill('SIGKILL')
     }
     const victims = kind === 'power' ? brokers : [random.pick(brokers)]
-    await this.kill(victims)
+    if (kind === 'power') counts.undoneBlocks += (await cutPower(victims, new Random(random.word()))).undoneBlocks
+    else await kill(...victims)
     counts[kind === 'power' ? 'powerCuts' : 'brokerKills']++
-    for (const { id, dataFolder } of kind === 'power' ? brokers : []) {
-      counts.undoneBlocks += rollBack(this.sideFileOf(id), dataFolder, new Random(random.word())).undoneBlocks
-    }
     // The others take over meanwhile.
     if (victims.length < brokers.length) await pass(random.between(500, 2500))
     await this.cluster!.startAll()
-  }
-
-  private async kill(brokers: readonly LocalBroker[]): Promise<void> {
-    await Promise.all(brokers.flatMap((broker) => [broker.kill(), broker.stop()]))
   }
 
   /** Renews the locks of each dead worker for one second, once for each coordinator that may have them. */

@@ -49,7 +49,7 @@ function produce(client: Client): Promise<void> {
 /** A value in JSON has its text in a field. */
 function consume(client: Client, name: string): Promise<void> {
   return client.consumer({ topic: name, group: name }).run({
-    eachRecord: (record) => say('end', name, record.partition, record.offset, 1, /\d+~+/.exec(record.text()!)![0]),
+    eachRecord: (record) => say('end', name, record.partition, record.offset, 1, /\d+~[\d~]*/.exec(record.text()!)![0]),
   })
 }
 

@@ -4,8 +4,8 @@
  *
  * A second is lost if a record that was sent in it wasn't both acknowledged and read back within a second.
  */
-import { episodeAt } from './checker.js'
-import type { Episode, Ledger } from './ledger.js'
+import { episodeAt } from '../checker.js'
+import type { Episode, Ledger } from '../ledger.js'
 
 export interface Cost {
   readonly lostSeconds: number

@@ -8,10 +8,9 @@ import { brokerIds } from '../../hosts/network.js'
 import { openFilesOf } from '../../support/open-files.js'
 import { processFacts } from '../../support/process-facts.js'
 import { isSegmentRead, judgeFlat, median, RemovedFiles, type Sample } from '../soak-judge.js'
-import { survivor } from './faults.js'
 import { laneList } from './lanes.js'
 import type { Load } from './load.js'
-import type { Site } from './site.js'
+import { type Site, survivor } from './site.js'
 
 export interface Moment {
   readonly atMs: number
@@ -59,10 +58,10 @@ export class Growth {
   }
 
   async sample(): Promise<void> {
-    const { cluster } = this.site
+    const { brokers } = this.site.hosts
     const disks = await Promise.all(brokerIds.map((host) => diskUse(this.site.disks[host]!.dataFolder)))
     const pids = [
-      ...brokerIds.map((host) => [`broker ${host}`, cluster.pidOf(host)] as const),
+      ...brokerIds.map((host) => [`broker ${host}`, brokers[host]!.pid] as const),
       ...Array.from(this.load.processes, ([name, { pid }]) => [name, pid] as const),
     ]
     const processes: Record<string, Sample> = {}

@@ -2,27 +2,17 @@
  * The soak's load as a table: who writes what, and what is promised about it.
  * Runs on: the clients' host. It is part of the checker, which imports nothing of the product.
  */
+import type { Rules } from '../checker.js'
 
-export interface Lane {
+export interface Lane extends Rules {
   /** Where its records end up. */
   readonly topic: string
   readonly perSecond: number
   readonly valueBytes: number
   /** Whose protocol it measures. Only these lanes count for the uptime. The others write in bursts, once a second. */
   readonly probes?: 'ours' | 'kafka'
-  /** Whether a reader follows it. */
-  readonly isRead: boolean
-  /**
-   * - `log`: each record once, where it was acknowledged.
-   * - `retried`: the same, but its producer isn't idempotent, so a fault may store a record again.
-   * - `latest`: the latest record of each key.
-   * - `derived`: each record once, at any place.
-   * - `merged`: the same, and in any order.
-   */
-  readonly promise: 'log' | 'retried' | 'latest' | 'derived' | 'merged'
 }
 
-export const keyCount = 500
 const usual = { perSecond: 10, valueBytes: 100, isRead: true, promise: 'log' } as const
 
 export const lanes = {

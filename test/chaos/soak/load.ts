@@ -13,11 +13,12 @@ import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
 import pg from 'pg'
-import { program } from '../../hosts/hosted-cluster.js'
 import { waitFor } from '../../hosts/wait-for.js'
 import type { Command } from '../../kafka/program.js'
-import { keyCount, type Lane, type LaneName, laneList, lanes } from './lanes.js'
-import { Ledger } from './ledger.js'
+import { shippedProgram } from '../../support/broker-processes.js'
+import { keyCount } from '../checker.js'
+import { type Lane, type LaneName, laneList, lanes } from './lanes.js'
+import { Ledger } from '../ledger.js'
 import type { Programs } from './programs.js'
 import type { Site } from './site.js'
 
@@ -77,7 +78,6 @@ export class Load {
     this.writers.set(lane, (id, value) => stdin!.write(`key-${id % keyCount} ${value}\n`))
   }
 
-  /** Starts all but the queue, which the old release lacks. */
   async start(): Promise<void> {
     const { java, librdkafka, goDriver } = this.programs
     const { kafkaServers, grpcServers } = this.site
@@ -90,13 +90,10 @@ export class Load {
     for (const lane of ['tiered', 'compacted'] as const) this.feed(lane, this.ours('produce', lane))
     this.feed('flow', this.ours('order', 'flow'))
     this.startWorker('flow')
-    await this.startRows()
-    this.timer = setInterval(() => this.tick(), tickMs)
-  }
-
-  startQueue(): void {
     this.feed('queue', this.ours('add', 'queue'))
     this.startWorker('queue')
+    await this.startRows()
+    this.timer = setInterval(() => this.tick(), tickMs)
   }
 
   private async startRows(): Promise<void> {
@@ -116,9 +113,9 @@ export class Load {
   }
 
   startWorker(lane: WorkerLane): void {
-    const { folder, cluster } = this.site
-    const connect: Command = [process.execPath, program, 'connect', '--config', join(folder, 'connectors.yaml')]
-    if (lane === 'connector') this.spawn('connector-worker', lane, connect, cluster.access.token)
+    const { folder, hosts } = this.site
+    const connect: Command = [process.execPath, shippedProgram, 'connect', '--config', join(folder, 'connectors.yaml')]
+    if (lane === 'connector') this.spawn('connector-worker', lane, connect, hosts.access.token)
     else this.spawn(`${lane}-worker`, lane, this.ours(lane === 'flow' ? 'flow' : 'work', lane))
   }
 
@@ -136,7 +133,7 @@ export class Load {
       // A record counts from when it was due, so a stall of this process is lost time too.
       for (let dueMs = (ledger.sentAtMs.at(-1) ?? nowMs - stepMs) + stepMs; dueMs <= nowMs; dueMs += stepMs) {
         for (let count = 0; count < burst; count++) {
-          const id = ledger.sentAtMs.push(dueMs) - 1
+          const id = ledger.add(dueMs)
           write(id, ledger.valueOf(id))
         }
       }

@@ -6,28 +6,28 @@ import { writeFileSync } from 'node:fs'
 import { cpus } from 'node:os'
 import { setTimeout as delay } from 'node:timers/promises'
 import { Random } from '../../../bench/support/random.js'
-import { port } from '../../hosts/hosted-cluster.js'
+import { port } from '../../hosts/hosts.js'
 import type { Place } from '../../hosts/in-network.js'
 import { brokerIds, Network, nameOf } from '../../hosts/network.js'
 import { endWith } from '../../support/options.js'
 import { median } from '../soak-judge.js'
-import { compareRestored, countFlow, countLane } from './checker.js'
-import { type FaultName, faults, healingMs, schedule } from './faults.js'
+import { compareRestored, countFlow, countLane } from '../checker.js'
+import { faults, healingMs, schedule, type SoakScene } from '../fault-table.js'
 import { Growth } from './growth.js'
 import { laneList, lanes } from './lanes.js'
-import type { Episode } from './ledger.js'
+import type { Episode } from '../ledger.js'
 import { Load } from './load.js'
 import { soakPage } from './page.js'
 import { oldVersion, type Programs } from './programs.js'
 import { readLanes, readState } from './read-back.js'
 import { countTable, episodeText, faultTables, type Table, tableText } from './report.js'
-import { Site } from './site.js'
+import { Site, survivor } from './site.js'
 
 export interface Plan {
   readonly command: string
   readonly minutes: number
   readonly seed: number
-  readonly kinds: readonly FaultName[]
+  readonly kinds: readonly string[]
   readonly plant: 'lost-record' | 'leak' | undefined
   readonly page: string
   readonly programs: Programs
@@ -55,7 +55,7 @@ async function episode(load: Load, kind: string, text: string, act: () => unknow
   const startMs = performance.now()
   try {
     await act()
-    await site.cluster.untilHealthy(healingMs)
+    await site.hosts.untilHealthy(healingMs)
     await load.untilCaughtUp()
   } catch (error) {
     throw new Error(`${text}: ${(error as Error).message}`, { cause: error })
@@ -64,11 +64,19 @@ async function episode(load: Load, kind: string, text: string, act: () => unknow
   say(episodeText(load.ledgers, episodes.at(-1)!))
 }
 
-function play(load: Load, kind: FaultName, victim: number): Promise<void> {
+function play(load: Load, kind: string, victim: number): Promise<void> {
   const seconds = isLong ? random.between(5, 40) : random.between(2, 4)
-  const others = brokerIds.filter((host) => host !== victim)
-  const scene = { site, load, victim, others, hold: () => delay(1000 * seconds) }
-  return episode(load, kind, `${kind} (broker ${victim}, ${seconds} s)`, () => faults[kind].play(scene))
+  const { hosts } = site
+  const others = brokerIds.filter((host) => host !== victim) as [number, number]
+  const scene: SoakScene = {
+    site,
+    hosts,
+    load,
+    victim: hosts.brokers[victim]!,
+    others,
+    hold: () => delay(1000 * seconds),
+  }
+  return episode(load, kind, `${kind} (broker ${victim}, ${seconds} s)`, () => faults[kind]!.play(scene))
 }
 
 /** Returns when the upgrade ended. */
@@ -79,24 +87,24 @@ async function playYear(load: Load): Promise<number> {
   await calm()
   await play(load, 'upgrade', 0)
   await calm()
-  await episode(load, 'start', 'the queue starts', () => load.startQueue())
   const upgradedMs = performance.now()
   // A slow start must not leave a short run without faults.
   const lastMs = Math.max(endMs, upgradedMs + runMs / 2)
-  for (const [kind, victim] of schedule(random, plan.kinds)) {
+  for (const kind of schedule(random, plan.kinds)) {
     await calm()
     if (performance.now() > lastMs) break
-    await play(load, kind, victim)
+    const { restarts } = faults[kind]!.soak!
+    await play(load, kind, random.pick(brokerIds.filter((host) => restarts !== true || host !== survivor)))
   }
   return upgradedMs
 }
 
 async function checkAndRestore({ ledgers }: Load, problems: string[]): Promise<Table> {
-  const { kafkaServers, cluster, token } = site
+  const { kafkaServers, hosts, token } = site
   const login = {
     kafkaServers,
     httpServer: `https://${nameOf(0)}:${port}`,
-    caFile: cluster.caFile,
+    caFile: hosts.caFile,
     user: 'shop',
     token,
   }

@@ -8,10 +8,10 @@ import { type Band, type Point, plot } from '#src/tools/plot/line-plot.js'
 import { html, Markup } from '#src/tools/plot/markup.js'
 import { type Axis, linearAxis, logAxis, maxOf } from '#src/tools/plot/scale.js'
 import { brokerIds } from '../../hosts/network.js'
-import { survivor } from './faults.js'
+import { survivor } from './site.js'
 import type { Moment } from './growth.js'
 import { type LaneName, laneList } from './lanes.js'
-import type { Episode, Ledger } from './ledger.js'
+import type { Episode, Ledger } from '../ledger.js'
 import type { Table } from './report.js'
 
 export interface Result {

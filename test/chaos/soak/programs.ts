@@ -20,9 +20,9 @@ export interface Programs {
   readonly oldRelease: string
 }
 
-/** Older brokers can fence a producer that starts while they stall, which ends the flow on a busy machine. */
-export const oldVersion = '0.22.0'
-const oldCommit = 'fbb10715'
+/** The oldest release that this one accepts as a peer. */
+export const oldVersion = '0.26.0'
+const oldCommit = 'e22df667'
 
 const fails = (program: string, ...args: string[]): boolean => spawnSync(program, args).status !== 0
 

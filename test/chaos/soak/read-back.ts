@@ -9,7 +9,7 @@ import type { IncomingMessage } from 'node:http'
 import { get } from 'node:https'
 import { createInterface } from 'node:readline'
 import { text } from 'node:stream/consumers'
-import type { Held } from './checker.js'
+import type { Held } from '../checker.js'
 import { type LaneName, laneList, lanes } from './lanes.js'
 
 export interface Login {

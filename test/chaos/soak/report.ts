@@ -2,11 +2,11 @@
  * The tables of a soak's result, which the terminal and the page both show.
  * Runs on: the clients' host. Touches: nothing.
  */
-import type { Count } from './checker.js'
+import type { Count } from '../checker.js'
 import { type Cost, costOf, lostPerYear, uptimeText } from './downtime.js'
-import { faultList } from './faults.js'
+import { faults, faultsOf } from '../fault-table.js'
 import { type LaneName, laneList } from './lanes.js'
-import type { Episode, Ledger } from './ledger.js'
+import type { Episode, Ledger } from '../ledger.js'
 
 /** The first row is the head. */
 export interface Table {
@@ -16,6 +16,7 @@ export interface Table {
 
 type Ledgers = Readonly<Record<LaneName, Ledger>>
 
+const faultList = faultsOf('soak').map((kind) => [kind, faults[kind]!.soak!] as const)
 const ours = laneList.filter(([, { probes }]) => probes === 'ours').map(([name]) => name)
 const audiences: readonly [string, LaneName[]][] = [
   ['our clients', ours],

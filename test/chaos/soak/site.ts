@@ -7,11 +7,11 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { Postgres } from '../../../bench/support/postgres.js'
 import { Seaweed } from '../../../bench/support/seaweed.js'
-import { HostedCluster, kafkaPort, program, serverOf, type Variant } from '../../hosts/hosted-cluster.js'
+import { Hosts, kafkaPort, serverOf } from '../../hosts/hosts.js'
 import { brokerIds, type Network, nameOf, spareHost } from '../../hosts/network.js'
 import { run } from '../../kafka/program.js'
+import { expectRunning, kill, shippedProgram } from '../../support/broker-processes.js'
 import { Disk } from './disk.js'
-import { survivor } from './faults.js'
 
 export interface SiteOptions {
   readonly network: Network
@@ -21,6 +21,8 @@ export interface SiteOptions {
   readonly leakBytesPerSecond: number
 }
 
+/** After the upgrade, no fault ends this broker's process, because a restart would hide a leak. */
+export const survivor = 0
 const MiB = 2 ** 20
 const grpcPort = 10400
 const leak = new URL('./leak.js', import.meta.url).href
@@ -46,11 +48,9 @@ export class Site {
   readonly grpcServers = addresses(grpcPort, 'https://')
   readonly folder: string
   readonly disks: readonly Disk[]
-  /** The hosts whose broker starts as the old release. */
-  readonly notUpgraded = new Set(brokerIds)
   /** A removed broker's id can't return, so each broker on the spare host has a new one. */
-  spareId = spareHost
-  cluster!: HostedCluster
+  nextSpareId = spareHost
+  hosts!: Hosts
   store!: Seaweed
   database!: Postgres
   /** Of the user `shop`, who has no role and only the ACLs of a team. */
@@ -63,10 +63,11 @@ export class Site {
     this.disks = [...brokerIds, spareHost].map((host) => new Disk(join(options.folder, `disk-${host}`)))
   }
 
-  private readonly variant: Variant = (host) => {
-    const { oldRelease, leakBytesPerSecond } = this.options
+  /** Applies from the broker's next start on. */
+  configure(host: number, { brokerId = host, release = shippedProgram } = {}): void {
+    const { leakBytesPerSecond } = this.options
     const config = {
-      brokerId: host === spareHost ? this.spareId : host,
+      brokerId,
       dataFolder: this.disks[host]!.dataFolder,
       grpcPort,
       // At this load, larger ones would take half an hour to fill, which looks like a leak.
@@ -82,9 +83,8 @@ export class Site {
       MALLOC_ARENA_MAX: '4',
       SOAK_LEAK_BYTES_PER_SECOND: `${leakBytesPerSecond}`,
     }
-    const release = this.notUpgraded.has(host) ? oldRelease : program
     const imports = [...(host === survivor ? [touchRings] : []), ...(leakBytesPerSecond > 0 ? [leak] : [])]
-    return { config, env, launch: [...imports.flatMap((url) => ['--import', url]), release] }
+    this.hosts.configure(host, { config, env, program: [...imports.flatMap((url) => ['--import', url]), release] })
   }
 
   async open(): Promise<void> {
@@ -95,11 +95,13 @@ export class Site {
       ...this.disks.map((disk) => disk.mount()),
       this.database.query('CREATE TABLE rows (id integer PRIMARY KEY, text text)'),
     ])
-    this.cluster = await HostedCluster.found(this.options.network, this.folder, this.variant)
+    this.hosts = await Hosts.create(this.options.network, this.folder)
+    for (const host of brokerIds) this.configure(host, { release: this.options.oldRelease })
+    await this.hosts.startAll()
     this.token = (await this.command('user create shop')).trim()
     await this.command('acl add shop --team shop.')
     await this.command('quota set --user shop --produce 5MB --consume 50MB --connections 200')
-    await this.cluster.at(0, async ({ client }) => {
+    await this.hosts.at(0, async ({ client }) => {
       for (const [name, settings] of Object.entries(topics)) {
         const configs = Object.fromEntries(settings.map((setting) => setting.split('=')))
         await client.admin().createTopic({ name, partitions: 3, configs })
@@ -109,20 +111,23 @@ export class Site {
 
   environmentOf(token: string): Record<string, string> {
     const servers = brokerIds.map(serverOf).join()
-    return { STREAMBUS_SERVER: servers, STREAMBUS_TOKEN: token, STREAMBUS_TLS_CA: this.cluster.caFile }
+    return { STREAMBUS_SERVER: servers, STREAMBUS_TOKEN: token, STREAMBUS_TLS_CA: this.hosts.caFile }
   }
 
   /** Runs the command line as an admin. */
   command(words: string): Promise<string> {
-    return run([process.execPath, program, ...words.split(' ')], { env: this.environmentOf(this.cluster.access.token) })
+    return run([process.execPath, shippedProgram, ...words.split(' ')], {
+      env: this.environmentOf(this.hosts.access.token),
+    })
   }
 
   /** Loses all brokers and their disks, and restores the archive to new ones. */
   async restore(): Promise<void> {
     await this.command('backup now')
-    await Promise.all(brokerIds.map((host) => this.cluster.kill(host)))
+    expectRunning(...this.hosts.founders)
+    await kill(...this.hosts.founders)
     for (const host of brokerIds) await this.disks[host]!.erase()
-    await this.cluster.startAll()
+    await this.hosts.startAll()
     await this.command('restore --all --take-over --yes --force')
   }
 

@@ -6,7 +6,7 @@ import { mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type Client, connect } from '#src/index.js'
-import { BrokerProcess } from '../../chaos/broker-process.js'
+import { kill, type LocalBroker, logOf, startBrokerProcess, stopCleanly } from '../../support/broker-processes.js'
 import type { Leap } from '../../support/leaping-clock.js'
 import { until } from '../../support/until.js'
 
@@ -23,7 +23,7 @@ const probe = 'probe'
 export class AgingBroker {
   /** Each passage of time replaces it. */
   client: Client
-  private process: BrokerProcess
+  private process: LocalBroker
   private readonly folder = mkdtempSync(join(tmpdir(), 'streambus-days-'))
   private readonly leapsFile = join(this.folder, 'leaps.json')
   private readonly leaps: Leap[] = []
@@ -38,12 +38,12 @@ export class AgingBroker {
   }
 
   get log(): string {
-    return this.process.complaint
+    return logOf(this.process)
   }
 
   async open(): Promise<void> {
     writeFileSync(this.leapsFile, '[]')
-    await this.start(0)
+    this.process = await startBrokerProcess({ dataFolder: join(this.folder, 'data') }, { env: this.environment })
     this.client = await connect(this.server)
     await this.client.admin().createTopic({ name: probe, partitions: 4, configs: { 'retention.ms': 1 } })
   }
@@ -58,9 +58,9 @@ export class AgingBroker {
   /** The broker is down for `ms`. Then it runs for the day on which it distrusts its clock. */
   async stayDown(ms: number, end: 'kill' | 'stopCleanly'): Promise<void> {
     await this.client.close()
-    await this.process[end]()
+    await (end === 'kill' ? kill(this.process) : stopCleanly(this.process))
     await this.leap(ms)
-    await this.start(this.process.port)
+    await this.process.start()
     this.client = await connect(this.server)
     await this.runFor(dayMs)
   }
@@ -79,11 +79,6 @@ export class AgingBroker {
       const { partitions } = await this.client.admin().describeTopic(probe)
       return partitions.every(({ logStartOffset, highWatermark }) => logStartOffset === highWatermark)
     })
-  }
-
-  private start(port: number): Promise<void> {
-    this.process = new BrokerProcess({ dataFolder: join(this.folder, 'data'), port }, this.environment)
-    return this.process.ready
   }
 
   private async leap(ms: number): Promise<void> {

@@ -4,18 +4,14 @@
  */
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { fileURLToPath } from 'node:url'
 import { expect } from 'chai'
 import { freePort } from '#src/tools/bench/free-port.js'
 import { seedOfRun, withSeedAsync } from '../../../bench/support/random.js'
-import { BrokerProcess } from '../../chaos/broker-process.js'
+import { cutPower, startBrokerProcess } from '../../support/broker-processes.js'
 import { KafkaClient } from '../../support/kafka-client.js'
 import { batchOf, metricAt, valuesOf } from '../../support/kafka-fixture.js'
 import { hasLoans, onShards } from '../../support/kafka-lane.js'
-import { rollBack } from '../../support/roll-back.js'
 import { until } from '../../support/until.js'
-
-const diskModule = fileURLToPath(new URL('../../support/power-cut-disk.js', import.meta.url))
 
 async function readAll(client: KafkaClient): Promise<string[][]> {
   const stored: string[][] = [[], [], [], []]
@@ -32,8 +28,8 @@ describe("Kafka's producers on the shards' threads", () => {
     it(`lose nothing in a power cut, with ${shards} shards`, () =>
       withSeedAsync(seedOfRun(), 'npm test -- test/slow/kafka/power-cuts.test.ts', async (random) => {
         const folder = mkdtempSync(`${tmpdir()}/streambus-lane-cut-`)
-        const [dataFolder, sideFile, kafkaPort] = [`${folder}/data`, `${folder}/side`, await freePort()]
-        const options = { dataFolder, port: 0, kafkaPort, shards, journalMemoryBytes: 16 << 20 }
+        const [dataFolder, kafkaPort] = [`${folder}/data`, await freePort()]
+        const options = { dataFolder, kafkaPort, shards, journalMemoryBytes: 16 << 20 }
         const connect = () => KafkaClient.connect(`127.0.0.1:${kafkaPort}`)
         const acknowledged: { partition: number; baseOffset: number; value: string }[] = []
         const produce = async (client: KafkaClient): Promise<void> => {
@@ -44,9 +40,8 @@ describe("Kafka's producers on the shards' threads", () => {
             acknowledged.push({ partition, baseOffset: answer.baseOffset, value })
           }
         }
-        let broker = new BrokerProcess({ ...options, diskModule }, { STREAMBUS_TEST_SIDE_FILE: sideFile })
+        let broker = await startBrokerProcess(options, { powerCuts: 'synced' })
         try {
-          await broker.ready
           const clients = [await connect(), await connect(), await connect()]
           await clients[0].createTopic('cut', 4)
           const producing = clients.flatMap((client) => Array.from({ length: 20 }, () => produce(client)))
@@ -54,9 +49,8 @@ describe("Kafka's producers on the shards' threads", () => {
           await until('shards have served them', async () => (await metricAt(broker.port, onShards)) > wanted)
           await broker.kill()
           await Promise.all(producing)
-          rollBack(sideFile, dataFolder, random)
-          broker = new BrokerProcess(options)
-          await broker.ready
+          await cutPower([broker], random)
+          broker = await startBrokerProcess(options)
           const stored = await readAll(await connect())
           expect(acknowledged.filter((one) => stored[one.partition][one.baseOffset] !== one.value)).to.deep.equal([])
         } finally {

@@ -6,12 +6,11 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { get } from 'node:https'
 import { tmpdir } from 'node:os'
 import { text } from 'node:stream/consumers'
-import { fileURLToPath } from 'node:url'
 import { expect } from 'chai'
 import { connect } from '#src/client/index.js'
 import { freePort } from '#src/tools/bench/free-port.js'
 import { seedOfRun, withSeedAsync } from '../../../bench/support/random.js'
-import { BrokerProcess } from '../../chaos/broker-process.js'
+import { cutPower, startBrokerProcess } from '../../support/broker-processes.js'
 import { Authority } from '../../support/certificates.js'
 import { KafkaFixture, metricAt } from '../../support/kafka-fixture.js'
 import {
@@ -22,11 +21,9 @@ import {
   socketBatches,
   withOffer,
 } from '../../support/produce-sockets.js'
-import { rollBack } from '../../support/roll-back.js'
 import { TcpProxy } from '../../support/tcp-proxy.js'
 import { until } from '../../support/until.js'
 
-const diskModule = fileURLToPath(new URL('../../support/power-cut-disk.js', import.meta.url))
 const seeded = (run) => () => withSeedAsync(seedOfRun(), 'npm test -- test/slow/produce-sockets/client.test.ts', run)
 
 describe('a client with produce sockets', () => {
@@ -101,8 +98,8 @@ describe('a client with produce sockets', () => {
     })
   }
 
-  it('gets another for a new topic, and the setting socketThreads still moves it off main', async () => {
-    const fixture = await start({ frontEnd: 'auto', socketThreads: 2 })
+  it('gets another for a new topic', async () => {
+    const fixture = await start()
     const { client, busy } = await keepBusy(fixture.broker.url, 1, { onRetry: () => busy.errors.add('retry') })
     await rises(fixture, socketBatches)
     await client.admin().createTopic({ name: 'later', partitions: 1 })
@@ -203,11 +200,10 @@ describe('a client with produce sockets', () => {
   it(
     'loses and repeats nothing in a power cut while the shard reads during its syncs',
     seeded(async (random) => {
-      const [dataFolder, sideFile, port] = [`${folder}/data`, `${folder}/side`, await freePort()]
+      const [dataFolder, port] = [`${folder}/data`, await freePort()]
       const options = { dataFolder, port, frontEnd: 'ws', shards: 1, journalMemoryBytes: 8 << 20 }
-      let broker = new BrokerProcess({ ...options, diskModule }, { STREAMBUS_TEST_SIDE_FILE: sideFile })
+      let broker = await startBrokerProcess(options, { powerCuts: 'synced' })
       cleanUps.push(() => broker.kill())
-      await broker.ready
       const writing = await keepBusy(`127.0.0.1:${port}`, 1, { batchBytes: 1_000_000 })
       await until('the shard reads', async () => (await metricAt(port, socketBatches)) > 0)
       writing.busy.flood()
@@ -216,8 +212,8 @@ describe('a client with produce sockets', () => {
       await until('the bypass runs', async () => (await bypassed()) > count)
       await broker.kill()
       void writing.busy.stop()
-      rollBack(sideFile, dataFolder, random)
-      await (broker = new BrokerProcess(options)).ready
+      await cutPower([broker], random)
+      broker = await startBrokerProcess(options)
       await expectAllStored(writing)
     }),
   )
@@ -226,21 +222,19 @@ describe('a client with produce sockets', () => {
     it(
       `loses and repeats nothing in a power cut and a restart, with ${shards} shards`,
       seeded(async (random) => {
-        const [dataFolder, sideFile, port] = [`${folder}/data`, `${folder}/side`, await freePort()]
+        const [dataFolder, port] = [`${folder}/data`, await freePort()]
         const options = { dataFolder, port, frontEnd: 'ws', shards, journalMemoryBytes: 16 << 20 }
         const served = (count: number) =>
           until('shards have read', async () => (await metricAt(port, socketBatches)) > count)
-        let broker = new BrokerProcess({ ...options, diskModule }, { STREAMBUS_TEST_SIDE_FILE: sideFile })
+        let broker = await startBrokerProcess(options, { powerCuts: 'synced' })
         cleanUps.push(() => broker.kill())
-        await broker.ready
         const writing = await keepBusy(`127.0.0.1:${port}`, 2)
         await served(random.between(1, 80))
-        await broker.kill()
-        rollBack(sideFile, dataFolder, random)
-        await (broker = new BrokerProcess(options)).ready
+        await cutPower([broker], random)
+        broker = await startBrokerProcess(options)
         await served(0)
         await broker.stop()
-        await (broker = new BrokerProcess(options)).ready
+        await broker.start()
         await expectAllStored(writing)
       }),
     )

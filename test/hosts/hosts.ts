@@ -1,29 +1,25 @@
 /**
- * Three brokers with TLS and tokens, each on a host of its own, and what they say about themselves.
+ * Puts the brokers of a LocalCluster on hosts of their own, with TLS and tokens, and asks them about themselves.
  * Runs on: the clients' host. Touches: broker processes, the run's folder.
  */
-import { type ChildProcess, spawn } from 'node:child_process'
-import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
-import { closeSync, openSync, writeFileSync } from 'node:fs'
+import { writeFileSync } from 'node:fs'
 import { get } from 'node:https'
 import { join } from 'node:path'
 import { text as textOf } from 'node:stream/consumers'
-import { fileURLToPath } from 'node:url'
+import { connect } from 'node:tls'
 import type { ClusterDocument } from '#core/cluster/status/cluster-document.js'
-import type { BrokerConfig } from '#core/base/config/broker-config.js'
-import { withoutOwnVariables } from '#src/broker/process/own-program.js'
 import { BrokerConnection } from '#src/tools/chaos/broker-connection.js'
 import { firstProblemIn } from '#src/tools/chaos/cluster-health.js'
 import { createToken } from '#src/broker/gateway/token-hashing.js'
+import { createBrokers, expectRunning, type Launch, type LocalBroker, setLaunch } from '../support/broker-processes.js'
 import { Authority } from '../support/certificates.js'
 import { brokerIds, type Network, nameOf, spareHost } from './network.js'
 import { waitFor } from './wait-for.js'
 
-export const program = fileURLToPath(new URL('../../../bin/streambus.js', import.meta.url))
-const shiftedClock = new URL('../support/shifted-clock.js', import.meta.url).href
 export const port = 9400
 export const kafkaPort = 9092
+const peerPort = 9402
 const answerMs = 5000
 /** Three cold starts at once can take long on a busy machine, and no client waits for them. */
 const foundingMs = 90_000
@@ -32,45 +28,42 @@ const validUntil = new Date(Date.now() + 365 * 86_400_000)
 
 export const serverOf = (brokerId: number): string => `wss://${nameOf(brokerId)}:${port}`
 
-/** How a run's brokers differ from the usual ones. It is asked at each start. */
-export type Variant = (brokerId: number) => {
-  readonly config?: Partial<BrokerConfig>
-  readonly env?: Readonly<Record<string, string>>
-  /** The arguments of Node.js, up to the program. */
-  readonly launch?: readonly string[]
-}
-
-export class HostedCluster {
+export class Hosts {
   readonly network: Network
+  /** By host. The last is the spare. */
+  readonly brokers: readonly LocalBroker[]
   readonly access: { readonly token: string; readonly tls: { readonly ca: string } }
   readonly caFile: string
   private readonly folder: string
   private readonly authority: Authority
-  private readonly variant: Variant
-  private readonly secret = randomBytes(32).toString('hex')
-  private readonly processes = new Map<number, ChildProcess>()
 
-  private constructor(network: Network, folder: string, authority: Authority, variant: Variant) {
+  private constructor(network: Network, folder: string, authority: Authority, brokers: readonly LocalBroker[]) {
     const { token, tokenHash } = createToken()
     this.network = network
     this.folder = folder
     this.authority = authority
-    this.variant = variant
+    this.brokers = brokers
     this.access = { token, tls: { ca: authority.cert } }
     this.caFile = join(folder, 'ca.pem')
     this.write('ca.pem', authority.cert)
     this.write('tokens.yaml', `- name: test\n  roles: [admin]\n  tokenHash: sha256:${tokenHash}\n`)
   }
 
-  static async found(network: Network, folder: string, variant: Variant = () => ({})): Promise<HostedCluster> {
-    const cluster = new HostedCluster(network, folder, await Authority.make(undefined, validUntil), variant)
-    await cluster.renewCertificate()
-    await cluster.startAll()
-    return cluster
+  /** Starts nothing. */
+  static async create(network: Network, folder: string): Promise<Hosts> {
+    const { brokers } = await createBrokers({ folder, size: spareHost + 1, firstPort: port })
+    const hosts = new Hosts(network, folder, await Authority.make(undefined, validUntil), brokers)
+    await hosts.renewCertificate()
+    for (const { id } of brokers) hosts.configure(id)
+    return hosts
+  }
+
+  get founders(): LocalBroker[] {
+    return this.brokers.slice(0, spareHost)
   }
 
   async startAll(): Promise<void> {
-    for (const brokerId of brokerIds) this.start(brokerId)
+    await Promise.all(this.founders.map((broker) => broker.start(foundingMs)))
     await this.untilHealthy(foundingMs)
   }
 
@@ -86,59 +79,33 @@ export class HostedCluster {
     return cert
   }
 
-  private configOf(brokerId: number): Partial<BrokerConfig> {
-    return {
-      brokerId,
-      dataFolder: join(this.folder, `data-${brokerId}`),
+  /** Sets how the broker on this host differs from the usual one, from its next start on. */
+  configure(host: number, launch: Launch = {}): void {
+    const config = {
       host: '0.0.0.0',
-      advertisedHost: nameOf(brokerId),
+      advertisedHost: nameOf(host),
       port,
+      peerPort,
       kafkaPort,
-      clusterPeers: brokerIds.map((one) => `${nameOf(one)}:9402`),
-      clusterSecret: this.secret,
+      clusterPeers: brokerIds.map((one) => `${nameOf(one)}:${peerPort}`),
       tlsCertificateFile: join(this.folder, 'tls.crt'),
       tlsKeyFile: join(this.folder, 'tls.key'),
       tokensFile: join(this.folder, 'tokens.yaml'),
       shards: 1,
-      pinShards: false,
-      logFormat: 'text',
       // So that a wrong clock has its chance to delete records.
       retentionCheckIntervalMs: 200,
+      ...launch.config,
     }
+    const isReady = async () => (await this.readinessOf(host)) === 200
+    setLaunch(this.brokers[host]!, { ...launch, config, isReady, wrapper: this.network.on(host) })
   }
 
-  start(brokerId: number, clockAheadMs = 0): void {
-    const [configFile, clockFile] = [
-      join(this.folder, `broker-${brokerId}.yaml`),
-      join(this.folder, `clock-${brokerId}`),
-    ]
-    const { config, env: more, launch = [program] } = this.variant(brokerId)
-    writeFileSync(configFile, JSON.stringify({ ...this.configOf(brokerId), ...config }), { mode: 0o600 })
-    writeFileSync(clockFile, String(clockAheadMs))
-    const node = [process.execPath, ...(clockAheadMs === 0 ? [] : ['--import', shiftedClock])]
-    const [command, ...args] = [...this.network.on(brokerId), ...node, ...launch, 'broker', '--config', configFile]
-    const log = openSync(join(this.folder, `broker-${brokerId}.log`), 'a')
-    const env = { ...withoutOwnVariables(process.env), STREAMBUS_TEST_CLOCK: clockFile, ...more }
-    this.processes.set(brokerId, spawn(command, args, { stdio: ['ignore', log, log], env }))
-    closeSync(log)
-  }
-
-  signal(brokerId: number, signal: 'SIGSTOP' | 'SIGCONT'): void {
-    this.processes.get(brokerId)!.kill(signal)
-  }
-
-  /** Returns the exit code, which is null after SIGKILL. */
-  async kill(brokerId: number, signal: 'SIGKILL' | 'SIGTERM' = 'SIGKILL'): Promise<number | null> {
-    const child = this.processes.get(brokerId)!
-    if (!child.kill(signal)) throw new Error(`broker ${brokerId} has ended by itself`)
-    await once(child, 'exit')
-    return child.exitCode
-  }
-
-  /** Undefined while the broker isn't running. */
-  pidOf(brokerId: number): number | undefined {
-    const child = this.processes.get(brokerId)
-    return child?.exitCode === null && child.signalCode === null ? child.pid : undefined
+  async serialNumberAt(host: number): Promise<string> {
+    const socket = connect({ host: nameOf(host), port, ...this.access.tls })
+    await once(socket, 'secureConnect')
+    const { serialNumber } = socket.getPeerCertificate()
+    socket.destroy()
+    return serialNumber
   }
 
   /** The status code of /health/ready. */
@@ -173,17 +140,17 @@ export class HostedCluster {
   }
 
   async untilHealthy(patienceMs?: number): Promise<void> {
-    for (const brokerId of brokerIds) {
-      const hasEnded = () => this.pidOf(brokerId) === undefined
+    for (const broker of this.founders) {
+      const brokerId = broker.id
       const obstacle = async () => {
-        if (hasEnded()) return undefined
+        if (broker.pid === undefined) return undefined
         const readiness = await this.readinessOf(brokerId)
         if (readiness !== 200) return `/health/ready: ${readiness}`
         const status = await this.statusAt(brokerId)
         return (status.brokenLinks ?? []).length > 0 ? 'a link is broken' : firstProblemIn(status)
       }
       await waitFor(`broker ${brokerId} is ready, and reports a healthy cluster`, obstacle, patienceMs)
-      if (hasEnded()) throw new Error(`broker ${brokerId} has ended by itself; see its log`)
+      expectRunning(broker)
     }
   }
 }

@@ -1,14 +1,14 @@
 /**
- * The checker of the cluster's soak finds each kind of damage, and counts lost seconds as its page says.
+ * The checker of records finds each kind of damage, and the soak counts lost seconds as its page says.
  * Runs on: the test process.
  */
 import { readFileSync } from 'node:fs'
 import { expect } from 'chai'
-import { compareRestored, countFlow, countLane, type Held } from '../../chaos/soak/checker.js'
+import { compareRestored, countFlow, countLane, type Held, keyCount, type Rules } from '../../chaos/checker.js'
 import { costOf, lostPerYear, uptimeText } from '../../chaos/soak/downtime.js'
 import { judgeDisk, withoutDips } from '../../chaos/soak/growth.js'
-import { keyCount, type Lane, lanes } from '../../chaos/soak/lanes.js'
-import { type Episode, Ledger } from '../../chaos/soak/ledger.js'
+import { lanes } from '../../chaos/soak/lanes.js'
+import { type Episode, Ledger } from '../../chaos/ledger.js'
 import { judgeFlat } from '../../chaos/soak-judge.js'
 
 const fault: Episode = { kind: 'kill', text: 'kill', startMs: 0, endMs: 60_000 }
@@ -26,20 +26,20 @@ function history(count: number, waitMs = (_id: number) => 5): { ledger: Ledger; 
   return { ledger, held }
 }
 
-function problemsOf(lane: Lane, damage: (held: Held[], ledger: Ledger) => unknown, episodes: Episode[] = []): string {
+function problemsOf(lane: Rules, damage: (held: Held[], ledger: Ledger) => unknown, episodes: Episode[] = []): string {
   const { ledger, held } = history(keyCount + 5)
   damage(held, ledger)
   return countLane(lane, ledger, held, episodes).problems.join('; ')
 }
 
-describe("the checker of the cluster's soak", () => {
+describe('the checker of records', () => {
   const storeAgain = (held: Held[]) => held.push({ ...held[9]!, offset: 900 })
 
   it('imports nothing of the product', () => {
-    const files = ['checker', 'downtime', 'lanes', 'ledger', 'read-back']
-    const sources = files.map((name) => readFileSync(`test/chaos/soak/${name}.ts`, 'utf8')).join('')
+    const files = ['checker', 'ledger', 'soak/downtime', 'soak/lanes', 'soak/read-back']
+    const sources = files.map((name) => readFileSync(`test/chaos/${name}.ts`, 'utf8')).join('')
     const imported = Array.from(sources.matchAll(/from '(.*)'/g), ([, path]) => path!)
-    const isAllowed = (path: string) => path.startsWith('node:') || files.some((name) => path === `./${name}.js`)
+    const isAllowed = (path: string) => /^node:|^\.\.?\/(checker|ledger|lanes)\.js$/.test(path)
     expect(imported.filter((path) => !isAllowed(path))).to.deep.equal([])
   })
 
@@ -51,6 +51,25 @@ describe("the checker of the cluster's soak", () => {
     expect(problemsOf(go, (held) => (held[7] = { ...held[7]!, partition: 1 }))).to.equal('1 moved, beginning with 7')
     expect(problemsOf(go, (held) => (held[7] = { ...held[7]!, value: '7~' }))).to.include('1 never written')
     expect(problemsOf(go, (_, ledger) => (ledger.readAtMs[7] = undefined))).to.equal('1 never read, beginning with 7')
+  })
+
+  it('finds a skipped offset, an offset that was given twice, and an aborted record', () => {
+    const dense = { promise: 'log', denseFrom: 0 } as const
+    expect(problemsOf(dense, (held) => held.splice(7, 1))).to.include('1 offsets skipped or repeated, beginning with 7')
+    expect(problemsOf(dense, (_, ledger) => ledger.store(3, { partition: 0, offset: 2 }))).to.include('1 given the')
+    expect(problemsOf(dense, (_, ledger) => ledger.aborted.add(7))).to.equal('1 aborted, but visible, beginning with 7')
+  })
+
+  it('lets retention remove only the records below the log start', () => {
+    const retained = { promise: 'log', denseFrom: 5 } as const
+    const withoutOffset = (id: number) => (held: Held[], ledger: Ledger) => {
+      ledger.store(id, { partition: 0, offset: -1 })
+      held.splice(0, Infinity, ...held.filter(({ offset }) => offset >= 5 && offset !== id))
+    }
+    expect(problemsOf(retained, (held) => held.splice(0, 5))).to.equal('')
+    expect(problemsOf(retained, (held) => held.splice(0, 6))).to.include('1 lost, beginning with 5')
+    expect(problemsOf(retained, withoutOffset(3))).to.equal('')
+    expect(problemsOf(retained, withoutOffset(keyCount + 4))).to.equal(`1 lost, beginning with ${keyCount + 4}`)
   })
 
   it("finds a key's records out of order, except behind a flow's merge", () => {

@@ -5,8 +5,13 @@
  */
 import { setTimeout as pass } from 'node:timers/promises'
 import { type Client, connect, type Producer } from '#src/client/index.js'
+import { checkRecords } from './checker.js'
+import { Ledger } from './ledger.js'
+import { readTopic } from './read-topic.js'
 
-export interface LedgerOptions {
+const partitions = 2
+
+export interface BystanderOptions {
   readonly server: string
   readonly topic: string
   readonly token?: string | undefined
@@ -14,8 +19,6 @@ export interface LedgerOptions {
   readonly pauseMs?: number
   /** Sends whether answers come or not, and times each from when it was due. */
   readonly isOpenLoop?: boolean
-  readonly partitions?: number
-  readonly valueBytes?: number
 }
 
 export interface Latencies {
@@ -26,33 +29,30 @@ export interface Latencies {
   readonly max: number
 }
 
-export class Ledger {
-  private readonly options: LedgerOptions
+export class Bystander {
+  private readonly options: BystanderOptions
   private readonly client: Client
   private readonly producer: Producer
-  /** By partition, the count at each acknowledged offset. */
-  private readonly acknowledged: Map<number, number>[]
+  private readonly ledger = new Ledger(100)
   private readonly latencies: { readonly dueMs: number; readonly ms: number }[] = []
-  private nextCount = 0
   private isRunning = true
   private running: Promise<void> = Promise.resolve()
   /** What a send failed with. */
   failure: Error | undefined
 
-  private constructor(options: LedgerOptions, client: Client) {
+  private constructor(options: BystanderOptions, client: Client) {
     this.options = options
     this.client = client
     this.producer = client.producer({ lingerMs: 0, deliveryTimeoutMs: 30_000 })
-    this.acknowledged = Array.from({ length: options.partitions ?? 2 }, () => new Map<number, number>())
   }
 
-  static async open(options: LedgerOptions): Promise<Ledger> {
+  static async open(options: BystanderOptions): Promise<Bystander> {
     const client = await clientFor(options)
-    await client.admin().createTopic({ name: options.topic, partitions: options.partitions ?? 2 })
-    const ledger = new Ledger(options, client)
+    await client.admin().createTopic({ name: options.topic, partitions })
+    const bystander = new Bystander(options, client)
     const { pauseMs = 10, isOpenLoop = false } = options
-    ledger.running = isOpenLoop ? ledger.runOpenLoop(pauseMs) : ledger.run(pauseMs)
-    return ledger
+    bystander.running = isOpenLoop ? bystander.runOpenLoop(pauseMs) : bystander.run(pauseMs)
+    return bystander
   }
 
   private async run(pauseMs: number): Promise<void> {
@@ -76,22 +76,14 @@ export class Ledger {
 
   /** Resolves with the answer, whichever. */
   private async send(dueMs: number): Promise<void> {
-    const { topic, valueBytes = 100 } = this.options
-    const count = this.nextCount++
-    const partition = count % this.acknowledged.length
-    const value = Buffer.alloc(valueBytes, count & 0xff)
-    value.writeUInt32BE(count, 0)
+    const id = this.ledger.add(dueMs)
     try {
-      const { offset } = await this.producer.send({ topic, partition, value })
+      const record = { topic: this.options.topic, partition: id % partitions, value: this.ledger.valueOf(id) }
+      this.ledger.store(id, await this.producer.send(record))
       this.latencies.push({ dueMs, ms: performance.now() - dueMs })
-      this.acknowledged[partition]!.set(offset, count)
     } catch (error) {
       this.failure = error instanceof Error ? error : new Error(String(error))
     }
-  }
-
-  get sent(): number {
-    return this.nextCount
   }
 
   /** Of the answers since the last call. */
@@ -117,28 +109,9 @@ export class Ledger {
   async verify(server: string): Promise<number> {
     const client = await clientFor({ ...this.options, server })
     try {
-      const { topic } = this.options
-      const lastCounts = this.acknowledged.map(() => -1)
-      const ends = this.acknowledged.map(() => 0)
-      for await (const batch of client.consumer({ topic, from: 'earliest', untilEnd: true })) {
-        for (const { offset, value } of batch.records()) {
-          const { partition } = batch
-          const count = Buffer.from(value!).readUInt32BE(0)
-          const where = `${topic}-${partition} offset ${offset}`
-          if (offset !== ends[partition]!++) throw new Error(`${where}: expected offset ${ends[partition]! - 1}`)
-          if (count <= lastCounts[partition]!)
-            throw new Error(`${where}: record ${count} follows ${lastCounts[partition]}`)
-          lastCounts[partition] = count
-          const known = this.acknowledged[partition]!.get(offset)
-          if (known !== undefined && known !== count) throw new Error(`${where}: holds record ${count}, not ${known}`)
-        }
-      }
-      for (const [partition, known] of this.acknowledged.entries()) {
-        for (const [offset, count] of known) {
-          if (offset >= ends[partition]!) throw new Error(`${topic}-${partition}: record ${count} at ${offset} is lost`)
-        }
-      }
-      return ends.reduce((sum, end) => sum + end, 0)
+      const held = await readTopic(client, this.options.topic)
+      checkRecords(this.options.topic, { promise: 'log', denseFrom: 0 }, this.ledger, held)
+      return held.length
     } finally {
       await client.close()
     }
@@ -146,12 +119,12 @@ export class Ledger {
 }
 
 /** Takes those of several clients as one, of records that were due at `fromMs` or later. */
-export function latenciesOf(ledgers: readonly Ledger[], fromMs = 0): Latencies {
-  const sorted = ledgers.flatMap((ledger) => ledger.takeMs(fromMs)).sort((a, b) => a - b)
+export function latenciesOf(bystanders: readonly Bystander[], fromMs = 0): Latencies {
+  const sorted = bystanders.flatMap((bystander) => bystander.takeMs(fromMs)).sort((a, b) => a - b)
   const at = (share: number): number => sorted[Math.min(sorted.length - 1, Math.floor(sorted.length * share))] ?? 0
   return { count: sorted.length, p50: at(0.5), p99: at(0.99), max: sorted.at(-1) ?? 0 }
 }
 
-function clientFor({ server, token }: LedgerOptions): Promise<Client> {
+function clientFor({ server, token }: BystanderOptions): Promise<Client> {
   return connect({ server, requestTimeoutMs: 10_000, ...(token === undefined ? {} : { token }) })
 }

@@ -1,6 +1,6 @@
 /**
- * What one client of the soak was asked to write, what it answered, and what it read. Each array is by record id.
- * Runs on: the clients' host. It is part of the checker, which imports nothing of the product.
+ * What one client was asked to write, what it answered, and what it read. Each array is by record id.
+ * Runs on: the process of a long run. It is part of the checker, which imports nothing of the product.
  */
 
 /** A stretch of the run with a fault. It ends when the cluster is healthy and every client has caught up. */
@@ -11,25 +11,44 @@ export interface Episode {
   readonly endMs: number
 }
 
+export interface Place {
+  readonly partition: number
+  /** -1 if the broker knew the record as a repeat, but no longer knew its offset. */
+  readonly offset: number
+}
+
 export class Ledger {
   /** When each record was due. */
   readonly sentAtMs: number[] = []
   readonly answeredAtMs: (number | undefined)[] = []
-  /** `PARTITION:OFFSET`, for each acknowledged record. */
-  readonly places: (string | undefined)[] = []
+  /** Of each acknowledged record. */
+  readonly places = new Map<number, Place>()
   readonly readAtMs: (number | undefined)[] = []
   readonly failures = new Map<number, string>()
+  /** In transactions that were aborted. */
+  readonly aborted = new Set<number>()
   /** When the reader got a record that it had had before. */
   readonly rereadAtMs: number[] = []
-  private readonly valueBytes: number
+  private readonly valueBytes: readonly number[]
   private firstOpen = 0
 
-  constructor(valueBytes: number) {
+  /** The values take these sizes in turn. */
+  constructor(...valueBytes: number[]) {
     this.valueBytes = valueBytes
   }
 
   valueOf(id: number): string {
-    return `${id}`.padEnd(this.valueBytes, '~')
+    return `${id}`.padEnd(this.valueBytes[id % this.valueBytes.length]!, `~${id}`)
+  }
+
+  /** Returns the id of a new record. */
+  add(dueMs = performance.now()): number {
+    return this.sentAtMs.push(dueMs) - 1
+  }
+
+  store(id: number, { partition, offset }: Place = { partition: 0, offset: id }, nowMs = performance.now()): void {
+    this.places.set(id, { partition, offset })
+    this.answeredAtMs[id] = nowMs
   }
 
   /** Takes a line that the client has printed. */
@@ -43,9 +62,9 @@ export class Ledger {
       return
     }
     const id = Number(words[0])
-    if (kind === 'stored') this.places[id] = `${words[1]}:${words[2]}`
-    else if (kind === 'failed') this.failures.set(id, words.slice(1).join(' '))
-    else throw new Error(`it printed: ${line}`)
+    if (kind === 'stored') return this.store(id, { partition: Number(words[1]), offset: Number(words[2]) }, nowMs)
+    if (kind !== 'failed') throw new Error(`it printed: ${line}`)
+    this.failures.set(id, words.slice(1).join(' '))
     this.answeredAtMs[id] = nowMs
   }
 
@@ -56,9 +75,9 @@ export class Ledger {
   }
 
   /** When the oldest record was sent that still waits for its answer, or to be read. */
-  oldestOpenMs({ isRead }: { readonly isRead: boolean }): number {
+  oldestOpenMs({ isRead }: { readonly isRead?: boolean }): number {
     const isDone = (id: number): boolean =>
-      this.failures.has(id) || (this.places[id] !== undefined && (!isRead || this.readAtMs[id] !== undefined))
+      this.failures.has(id) || (this.places.has(id) && (!isRead || this.readAtMs[id] !== undefined))
     while (isDone(this.firstOpen)) this.firstOpen++
     return this.sentAtMs[this.firstOpen] ?? Infinity
   }
