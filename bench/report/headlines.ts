@@ -11,46 +11,35 @@ import { coldMark, isCold, numberText, rateIfNotKept, runsOf, spreadText, table,
 export type ResultsOf = (name: string) => Results | undefined
 
 const minRounds = 3
-const peers = ['kafka', 'kafka-synced', 'nats', 'nats-synced']
-const ratioTitle = 'StreamBus ÷ Kafka'
 const rate = 'recordsPerSecond'
+/** Each row has a title, a benchmark, its row, a figure, and the Kafka subject that got the same load as ours. */
 const rows = [
-  ['One broker: produce in large batches, records/s', 'single', 'produce-100', rate],
-  ["... with Kafka's producer at its defaults", 'kafka', '100-default', rate],
-  ['Records of 1 KB in large batches, records/s', 'single', 'produce-1k', rate],
-  ["... with Kafka's producer at its defaults", 'kafka', '1k-default', rate],
-  ['Consume, records/s', 'single', 'consume-100-decoded', rate],
-  ["... with Kafka's consumer", 'kafka', 'consume', rate],
-  [
-    '[A typical load](docs/operating/bench.md#a-typical-load): 300 B, 24 partitions, records/s',
-    'typical',
-    'typical',
-    rate,
-  ],
-  ['P99 at 10,000 records/s, ms', 'single', 'rate-10k-p1', 'p99Ms'],
-  ['Peak memory, MiB', 'single', 'memory', 'largestResidentMiB'],
-  ['Three copies: produce, records/s', 'cluster', 'flat-out', rate],
-  ['... P99 at 10,000 records/s, ms', 'cluster', 'rate-10000', 'p99Ms'],
+  ['Produce in large batches, ours 1 MiB and theirs 1 MB, records/s', 'single', 'produce-100', rate, 'kafka-large'],
+  ["Produce with Kafka's Java client at its defaults on both, records/s", 'kafka', '100-default', rate, 'kafka'],
+  ['Consume, records/s', 'single', 'consume-100-decoded', rate, 'kafka'],
+  ['A typical load: TLS, 300 bytes, 24 partitions and a group, records/s', 'typical', 'typical', rate, 'kafka'],
+  ['P99 latency at 10,000 records/s, ms (lower is better)', 'single', 'rate-10k-p1', 'p99Ms', 'kafka'],
+  ['Peak memory, MiB (Kafka has a heap of 1 GB)', 'single', 'memory', 'largestResidentMiB', 'kafka'],
 ] as const
 
-/** Only `single` measures both front ends. `cluster` and `typical` use `ws`, and Kafka's protocol neither. */
+/** Only `single` measures both front ends. `typical` uses `ws`, and Kafka's protocol neither. */
 const ownSubjectIn = (name: string): string => (name === 'single' ? 'streambus-ws' : 'streambus')
 
 export function headlines(resultsOf: ResultsOf): string {
   const single = resultsOf('single')
   if (single === undefined) return 'This release was not measured. Run `npm run bench -- all`.'
-  const lines = rows.flatMap(([title, name, row, figure]) => {
+  const lines = rows.flatMap(([title, name, row, figure, peer]) => {
     const samples = resultsOf(name)?.samples ?? []
-    const cells = [ownSubjectIn(name), ...peers].map((id) => cellOf(runsOf(samples, row, id), figure))
-    const ratio = ratioOf(runsOf(samples, row, ownSubjectIn(name)), figure, samples)
+    const cells = [ownSubjectIn(name), peer].map((id) => cellOf(runsOf(samples, row, id), figure))
+    const ratio = ratioOf(runsOf(samples, row, ownSubjectIn(name)), figure, peer, samples)
     return cells.every((cell) => cell === '-') ? [] : [[title, ...cells, ratio]]
   })
-  const head = ['100-byte records, one partition', 'StreamBus', ...peers.map((id) => single.subjects[id]!), ratioTitle]
+  const head = ['', 'StreamBus', single.subjects['kafka']!, 'StreamBus ÷ Kafka']
   const source = `StreamBus ${single.release} on ${single.machine}`
   const notes = [
     `Medians of ${minRounds} rounds or more from \`npm run bench -- all\`: ${source}.`,
-    'The last column divides within each round, and adds the lowest and the highest result.',
-    'A range that includes 1 is no clear win or loss.',
+    'The last column is the median ratio within a round, with the lowest and the highest.',
+    'If that range includes 1, there is no clear winner.',
     lines.flat().some((cell) => cell.endsWith(coldMark))
       ? `${coldMark} Kafka's JVMs were still compiling, which flatters StreamBus.`
       : '',
@@ -68,7 +57,7 @@ function cellOf(runs: readonly Sample[], figure: string): string {
 }
 
 /** Two medians can come from different rounds, and then show a lead that most rounds didn't have. */
-function ratioOf(own: readonly Sample[], figure: string, samples: readonly Sample[]): string {
-  const ratios = valuesFor({ figure, over: { subject: 'kafka' } }, own, samples)
+function ratioOf(own: readonly Sample[], figure: string, peer: string, samples: readonly Sample[]): string {
+  const ratios = valuesFor({ figure, over: { subject: peer } }, own, samples)
   return ratios.length < minRounds ? '-' : spreadText(ratios.map((ratio) => Number(ratio.toPrecision(2))))
 }

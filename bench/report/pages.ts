@@ -1,6 +1,6 @@
 /**
  * Writes the saved results into the pages, between markers. Everything else in a page is written by hand.
- * Runs on: main, and tests. Touches: README.md, and the pages of the manual that have figures.
+ * Runs on: main, and tests. Touches: README.md and docs/performance.md.
  */
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -10,12 +10,7 @@ import { type Results, root, savedResults } from '../runner/results.js'
 import { headlines, type ResultsOf } from './headlines.js'
 import { figuresTable } from './tables.js'
 
-export const pagePaths = [
-  'README.md',
-  'docs/performance.md',
-  'docs/internals/archive.md',
-  ...['bench', 'quotas', 'tracing'].map((page) => `docs/operating/${page}.md`),
-]
+export const pagePaths = ['README.md', 'docs/performance.md']
 
 const markedPart = /(<!-- measured: (\w+) -->\n)[^]*?(<!-- end of measured -->)/g
 

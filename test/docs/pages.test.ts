@@ -24,6 +24,10 @@ const firstHour = [
   'docs/using/browser.md',
   'packages/streambus-client/README.md',
 ]
+/** These pages need a broker with logins, and an admin's token. */
+const needsLogins = /operating\/(acls|audit|quotas|users)/
+const addAdmin = `streambus token create --name admin --roles admin --add-to tokens.yaml > admin.token
+export STREAMBUS_TOKEN=$(cat admin.token)`
 const journeys = [firstHour, ...pages.filter((page) => !firstHour.includes(page)).map((page) => [page])]
 
 function isRun({ directive, language }: Block): boolean {
@@ -109,6 +113,10 @@ describe('pages', () => {
 
       before(async () => {
         room = await PageRoom.open()
+        if (needsLogins.test(journey[0]!)) {
+          await room.run(addAdmin)
+          await room.startBroker({ STREAMBUS_TOKENS_FILE: 'tokens.yaml' })
+        }
         if (blocks.some(({ language }) => needsBroker.includes(language))) await room.startBroker(settings)
       })
       after(() => room.close())

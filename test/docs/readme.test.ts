@@ -85,12 +85,6 @@ describe('what the pages print', () => {
     return new Promise((resolve) => child.on('close', (exitCode) => resolve({ exitCode, stdout, stderr })))
   }
 
-  async function succeed(command: string): Promise<string> {
-    const { exitCode, stdout, stderr } = await run(command)
-    expect(exitCode, `${command}\n${stderr}`).to.equal(0)
-    return stdout
-  }
-
   it('npm start shows the screen of the README, line by line', () => {
     const printed = readFileSync('docs/images/quick-start.txt', 'utf8')
     const labels = (text: string) => [...text.matchAll(/^ {2}(\w[\w ]*?) {2,}\S/gm)].map(([, label]) => label)
@@ -107,11 +101,25 @@ describe('what the pages print', () => {
     }
   })
 
-  it('the quick start works as printed', async () => {
-    const block = textsOf('README.md', 'sh').find((text) => text.includes('topic create'))!
-    const outputs: string[] = []
-    for (const command of block.trim().split('\n')) outputs.push(await succeed(command))
-    expect(outputs).to.deep.equal(['created topic my-topic with 10 partitions\n', '', 'Hello, StreamBus!\n'])
+  it("the example's page gets the progress of a job that it adds, and the program stops cleanly", async () => {
+    const text = textsOf('README.md', 'js')[0]!.replaceAll('127.0.0.1:9400', environment['STREAMBUS_SERVER']!)
+    const program = spawn(process.execPath, ['--input-type=module', '-e', text], { stdio: ['ignore', 'pipe', 2] })
+    try {
+      const [printed] = await once(program.stdout!, 'data')
+      const origin = /http\S+/.exec(String(printed))![0]
+      const page = await (await fetch(origin, { method: 'POST' })).text()
+      const events = await fetch(/EventSource\('(.*?)'/.exec(page)![1]!, { headers: { origin } })
+      expect(events.headers.get('access-control-allow-origin')).to.be.oneOf([origin, '*'])
+      let received = ''
+      for await (const part of events.body!.pipeThrough(new TextDecoderStream())) {
+        if ((received += part).includes('page 5 of 5')) break
+      }
+      expect(received.match(/(?<="value":"page )\d/g)).to.deep.equal(['1', '2', '3', '4', '5'])
+      program.kill('SIGINT')
+      expect(await gone(program)).to.equal(0)
+    } finally {
+      program.kill('SIGKILL')
+    }
   })
 
   it('the wscat session of docs/reference/protocol-json.md goes as printed', async () => {

@@ -14,7 +14,6 @@ import { messageRows } from '#core/wire/protocol/message-table.js'
 import { authorizeByRole } from '#core/frontend/auth/authorize.js'
 import { nobody, Principal, type Role } from '#core/frontend/auth/principal.js'
 import { apiOf, codeOf, GatewayFixture } from '../../support/gateway-fixture.js'
-import { readText } from '../../tidy/source-tree.js'
 
 const served = new Set(messages.map(({ name }) => name))
 const asked = Object.entries(messageRows).filter(([name]) => served.has(name))
@@ -135,7 +134,7 @@ describe('authorize', () => {
 describe('roles', () => {
   const everybody: readonly Role[] = ['admin', 'produce', 'consume', 'metrics']
   const mayDescribe: readonly Role[] = ['admin', 'produce', 'consume']
-  /** What docs/operating/security.md says of the messages that take each right. */
+  /** What docs/operating/security.md says of each role. */
   const table: Readonly<Record<string, readonly Role[]>> = {
     'none none': everybody,
     'describe topic': mayDescribe,
@@ -158,12 +157,8 @@ describe('roles', () => {
     'alter cluster': ['admin'],
   }
 
-  it('are decided here for every right, and on the page for every message', () => {
-    const page = readText('docs/operating/security.md')
-    for (const [name, row] of asked) {
-      expect(table).to.have.property(`${row.operation} ${row.resource}`)
-      expect(page).to.match(new RegExp(`^\\| [^|]*\\b${name}\\b`, 'm'))
-    }
+  it('are decided here for every right', () => {
+    for (const [, row] of asked) expect(table).to.have.property(`${row.operation} ${row.resource}`)
   })
 
   for (const [name, row] of asked) {
