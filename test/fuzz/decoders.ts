@@ -109,7 +109,10 @@ export function decoderAttempts(): Readonly<Record<string, Attempt>> {
       // Compressed batches take more than one turn; a whole broker gets them in fuzz-run.
       if ((batch[22]! & 7) !== 0) return
       const records = new JsonRecords(batch, 0, batch.length, readOptions)
-      for (let part = records.next(); typeof part === 'string'; part = records.next()) JSON.parse(`[${part}]`)
+      let part = records.next()
+      for (; typeof part === 'string'; part = records.next()) JSON.parse(`[${part}]`)
+      // A wrong checksum is reported a turn later. An unexpected error then ends the process.
+      part?.then((last) => JSON.parse(`[${last ?? ''}]`)).catch(requireRefusal)
     },
     jsonRequest: (random) => {
       const frame = runAtOnce(
@@ -175,7 +178,11 @@ export function attemptMany(attempt: Attempt, random: Random, count: number): vo
     try {
       attempt(random)
     } catch (error) {
-      if (!StreamBusError.is(error) || error.name === 'UNKNOWN_SERVER_ERROR') throw error
+      requireRefusal(error)
     }
   }
+}
+
+function requireRefusal(error: unknown): void {
+  if (!StreamBusError.is(error) || error.name === 'UNKNOWN_SERVER_ERROR') throw error
 }
