@@ -16,6 +16,7 @@ import { releaseVersion } from '#core/version.js'
 import { type Broker, startBroker } from '#src/broker/start-broker.js'
 import { connect } from '#src/client/index.js'
 import { frontEnds } from '../support/gateway-fixture.js'
+import { consumeAll } from '../support/keyed-history.js'
 import { type CliOptions, runCli } from '../support/run-cli.js'
 
 const small = { journalMemoryBytes: 4 << 20, volatileMemoryBytes: 2 << 20, shards: 1, pinShards: false } as const
@@ -387,7 +388,8 @@ describe('bad input', function () {
     const client = await connect({ server })
     const producer = client.producer()
     const { offset } = await producer.send({ topic: 'orders', partition: 2, value: 'well' })
-    expect(offset).to.be.at.least(0)
+    const records = await consumeAll(client, { topic: 'orders', partitions: [2] })
+    expect(records.at(-1)).to.include({ offset, value: 'well' })
     await producer.close()
     await client.close()
   })

@@ -22,11 +22,16 @@ async function run(schedule: Omit<Schedule, 'startMs'>): Promise<{ count: number
   const dues: number[] = []
   const send = (due: number, dueMs: number): undefined => {
     expect(clockMs()).to.be.at.least(dueMs)
+    // The step's lateness was reported just before, and no send holds the loop up.
+    expect(lateness).to.have.length(dues.length + 1)
+    expect(lateness.at(-1)).to.be.at.most(clockMs() - dueMs)
     count += due
     dues.push(dueMs - startMs)
   }
-  const late = (lateMs: number) => expect(lateMs).to.be.at.least(0)
+  const lateness: number[] = []
+  const late = (lateMs: number) => lateness.push(lateMs)
   await ringWhile(alarm, paced({ ...schedule, startMs }, alarm, { send, late, isStopped: () => false }))
+  expect(Math.max(...lateness)).to.be.above(0)
   return { count, dues }
 }
 
@@ -71,8 +76,9 @@ describe('an open loop', () => {
 
   it('ends when it is stopped', async () => {
     const alarm = new Int32Array(new SharedArrayBuffer(4))
-    let isStopped = false
-    const work = { send: (): undefined => void (isStopped = true), late: () => {}, isStopped: () => isStopped }
-    await ringWhile(alarm, paced({ ...one, startMs: clockMs(), rate: 10, seconds: 100, stepMs: 1 }, alarm, work))
+    let sends = 0
+    const work = { send: (): undefined => void sends++, late: () => {}, isStopped: () => sends > 0 }
+    await ringWhile(alarm, paced({ ...one, startMs: clockMs(), rate: 10, seconds: 1, stepMs: 1 }, alarm, work))
+    expect(sends).to.equal(1)
   })
 })

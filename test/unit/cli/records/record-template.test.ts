@@ -58,13 +58,11 @@ describe('recordTemplate', () => {
     for (const template of ['%q', '%', 'a %y', '%__proto__', '%ü']) {
       expect(() => print(template, {}), template).to.throw('has no meaning')
     }
-    try {
-      print('%q', {})
-    } catch (error) {
-      expect((error as { remedy: string }).remedy)
-        .to.contain('%k key')
-        .and.contain('%o offset')
-    }
+    expect(() => print('%q', {}))
+      .to.throw()
+      .with.property('remedy')
+      .that.contains('%k key')
+      .and.contains('%o offset')
     for (const template of ['\\q', '\\', '\\xg']) expect(() => print(template, {}), template).to.throw(template)
   })
 
