@@ -1,7 +1,7 @@
 /**
  * Runs commands of the command line in processes that are used again, because starting Node.js and loading the product
  * costs several times as much as most commands.
- * Runs on: the test process. Touches: child processes, which end when they have been idle for a second.
+ * Runs on: the test process. Touches: child processes, which end when idle, or with the tests.
  */
 import { type ChildProcess, spawn } from 'node:child_process'
 import { randomUUID } from 'node:crypto'
@@ -23,8 +23,10 @@ export interface CommandResult {
 }
 
 const mainFile = fileURLToPath(new URL('./command-runner-main.js', import.meta.url))
-const idleMs = 1000
+const idleMs = 10_000
 const idleTimers = new Map<ChildProcess, NodeJS.Timeout>()
+
+globalThis.after?.(() => idleTimers.keys().forEach(endIdle))
 
 export function runCommand(command: Omit<Command, 'endMark'>): Promise<CommandResult> {
   const runner = takeRunner()
@@ -43,7 +45,7 @@ export function runCommand(command: Omit<Command, 'endMark'>): Promise<CommandRe
         const end = ending.exec(output.stderr)
         if (end === null || !ending.test(output.stdout)) return
         finish(Number(end[1]))
-        keepIdle(runner)
+        idleTimers.set(runner, setTimeout(endIdle, idleMs, runner))
       })
     }
     // A command that crashes or calls process.exit() ends its runner.
@@ -63,10 +65,8 @@ function takeRunner(): ChildProcess {
   return runner
 }
 
-function keepIdle(runner: ChildProcess): void {
-  const end = (): void => {
-    idleTimers.delete(runner)
-    runner.kill()
-  }
-  idleTimers.set(runner, setTimeout(end, idleMs))
+function endIdle(runner: ChildProcess): void {
+  clearTimeout(idleTimers.get(runner))
+  idleTimers.delete(runner)
+  runner.kill()
 }
