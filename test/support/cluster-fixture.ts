@@ -7,6 +7,7 @@ import { tmpdir } from 'node:os'
 import type { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { freePort } from '#src/tools/bench/free-port.js'
 import { type Broker, type BrokerOptions, startBroker } from '#src/broker/start-broker.js'
+import { smallBroker } from './small-broker.js'
 import { electionConfig, type FailoverOption } from './test-clusters.js'
 import { until } from './until.js'
 
@@ -173,6 +174,7 @@ export class TestCluster {
       if (process.env['CLUSTER_LOG']) process.stderr.write(`${Math.round(performance.now())} broker ${id}: ${line}\n`)
     }
     return {
+      ...smallBroker,
       brokerId: id,
       dataFolder: this.folder(id),
       port: place.port,
@@ -180,8 +182,6 @@ export class TestCluster {
       kafkaPort: place.kafkaPort,
       clusterPeers: this.clusterPeers,
       clusterSecret: 'the secret of a test cluster',
-      shards: 1,
-      pinShards: false,
       journalMemoryBytes: 32 << 20,
       diskReserveBytes: 0,
       ...electionConfig(this.options),

@@ -72,7 +72,7 @@ export class GatewayFixture {
   }
 
   static async open(options: FixtureOptions = {}): Promise<GatewayFixture> {
-    const config = brokerConfigOf({ port: 0, dataFolder: '/nowhere', ...options.config })
+    const config = brokerConfigOf({ port: 0, dataFolder: '/nowhere', frontEnd: 'ws', ...options.config })
     const doorbell = createDoorbell()
     const shardCount = options.shardCount ?? 1
     const shards = Array.from({ length: shardCount }, () => new FakeShard({ ...options.shard, mainDoorbell: doorbell }))

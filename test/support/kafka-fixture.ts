@@ -7,6 +7,7 @@ import { type BatchOptions, RecordBatchBuilder } from '#core/storage/log/record-
 import { forEachBatch, RecordReader } from '#core/storage/log/record-batch.js'
 import { type Broker, type BrokerOptions, startBroker } from '#src/broker/start-broker.js'
 import { KafkaClient } from './kafka-client.js'
+import { smallBroker } from './small-broker.js'
 
 export const firstTimestamp = Date.now()
 
@@ -46,8 +47,8 @@ export class KafkaFixture {
     const logs: string[] = []
     const note = (line: string): void => void logs.push(line)
     const log = { debug: () => undefined, info: note, warn: note, error: note }
-    const small = { shards: 1, pinShards: false, journalMemoryBytes: 8 << 20, diskReserveBytes: 1 }
-    const usual = { temporary: true, port: 0, kafkaPort: 0, log, onFatal: ({ message }: Error) => note(message) }
+    const small = { ...smallBroker, journalMemoryBytes: 8 << 20, diskReserveBytes: 1 }
+    const usual = { temporary: true, kafkaPort: 0, log, onFatal: ({ message }: Error) => note(message) }
     return new KafkaFixture(await startBroker({ ...small, ...usual, ...options }), logs)
   }
 

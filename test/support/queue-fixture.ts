@@ -11,8 +11,9 @@ import { type Client, connect, type Queue, type QueueSummary } from '#src/client
 import { pendingDeadLetters } from '#src/client/processing/dead-letter-reader.js'
 import { settleJobs, takeJobs } from '#src/client/queues/queue-calls.js'
 import { until } from './until.js'
+import { smallBroker } from './small-broker.js'
 
-const small = { journalMemoryBytes: 16 << 20, volatileMemoryBytes: 2 << 20, shards: 1, pinShards: false, port: 0 }
+const small = { ...smallBroker, journalMemoryBytes: 16 << 20, volatileMemoryBytes: 2 << 20 }
 /** Options of `work` that print nothing, and leave the process's signals alone. */
 export const quiet = { onError: () => {}, endOnSignal: false }
 

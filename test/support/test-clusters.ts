@@ -20,5 +20,6 @@ export function electionConfig({ failover = false }: FailoverOption): { election
 /** Its brokers start from cached code. The chaos runs start theirs as they ship. */
 export function startLocalCluster(options: Partial<LocalClusterOptions> & FailoverOption = {}): Promise<LocalCluster> {
   const program = [fileURLToPath(new URL('./cli-main.js', import.meta.url))]
-  return LocalCluster.start({ program, ...options, config: { ...electionConfig(options), ...options.config } })
+  const config = { frontEnd: 'ws', ...electionConfig(options), ...options.config }
+  return LocalCluster.start({ program, ...options, config })
 }

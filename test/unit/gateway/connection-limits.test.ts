@@ -260,7 +260,7 @@ describe('frontEnd: auto', () => {
   })
 
   it('is what a gateway starts with', async () => {
-    const fixture = await GatewayFixture.open({ tokens: table })
+    const fixture = await GatewayFixture.open({ config: { frontEnd: 'auto' }, tokens: table })
     expect(fixture.gateway.listeners.frontEnd).to.equal('ws')
     expect(fixture.gateway.listeners.frontEndReason).to.equal('clients need a token')
     await fixture.close()
