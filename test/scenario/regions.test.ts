@@ -127,7 +127,7 @@ describe('two regions', () => {
     await catchUp(us, eu)
     await until(() => us.status().region.peer.role === 'standby')
     await eu.close()
-    expect(await failureOf(us.manage('switch'))).to.contain('the standby has been silent')
+    expect(await failureOf(stage.time.hurry(us.manage('switch')))).to.contain('the standby has been silent')
     await us.write('orders', 17, 1)
   })
 })

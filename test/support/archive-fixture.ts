@@ -8,9 +8,12 @@ import type { ArchiveStatus } from '#core/archive/archive-api.js'
 import { Api, readManageArchiveResponse, writeManageArchiveRequest } from '#core/wire/protocol/codecs.generated.js'
 import { type Broker, type BrokerOptions, startBroker } from '#src/broker/start-broker.js'
 import { type Client, connect } from '#src/client/index.js'
+import { ArchiveTime } from './archive-time.js'
 import { consumeAll } from './keyed-history.js'
+import { smallBroker } from './small-broker.js'
 import { until } from './until.js'
 
+export const quickArchive = { archiveIntervalMs: 1000, retentionCheckIntervalMs: 100, compactionCheckIntervalMs: 100 }
 export const tiered = { 'remote.storage.enable': 'true', 'local.retention.ms': '1', 'segment.bytes': '65536' }
 
 export function failureOf(work: Promise<unknown>): Promise<string> {
@@ -36,22 +39,29 @@ export function objectsHolding(archiveFolder: string, text: string, { withTempor
 /** A temporary folder with the brokers that a test starts in it. */
 export class ArchiveStage {
   readonly folder = mkdtempSync(`${tmpdir()}/streambus-archive-`)
+  readonly time = new ArchiveTime()
   private readonly brokers: ArchivedBroker[] = []
 
   /** By default its data is in NAME, and its archive in NAME-archive. */
   async start(name: string, options: BrokerOptions = {}, token?: string): Promise<ArchivedBroker> {
     const places = { dataFolder: `${this.folder}/${name}`, archiveUrl: `${this.folder}/${name}-archive` }
+    this.time.share()
     return this.add(await ArchivedBroker.start({ ...places, ...options }, token))
   }
 
   /** It is closed with the stage. */
   add(broker: ArchivedBroker): ArchivedBroker {
+    const { archive } = broker.broker
+    const status = archive?.status.bind(archive)
+    // The main thread adds the present time to the worker's report.
+    if (status) archive!.status = () => ({ ...status(), nowMs: Date.now() + this.time.aheadMs })
     this.brokers.push(broker)
     return broker
   }
 
   async close(): Promise<void> {
     await Promise.all(this.brokers.map((broker) => broker.close()))
+    this.time.unshare()
     rmSync(this.folder, { recursive: true, force: true })
     // The archive retries after a failed assertion, so a test could pass without noticing it.
     const bug = this.brokers.flatMap(({ logs }) => logs).find((line) => line.includes('invariant broken'))
@@ -74,9 +84,7 @@ export class ArchivedBroker {
     const logs: string[] = []
     const note = (line: string): void => void logs.push(line)
     const log = { debug: () => undefined, info: note, warn: note, error: note }
-    const small = { shards: 1, pinShards: false, journalMemoryBytes: 4 << 20, diskReserveBytes: 1, port: 0 }
-    const quick = { archiveIntervalMs: 1000, retentionCheckIntervalMs: 20, compactionCheckIntervalMs: 20 }
-    const broker = await startBroker({ ...small, ...quick, log, ...options })
+    const broker = await startBroker({ ...smallBroker, diskReserveBytes: 1, ...quickArchive, log, ...options })
     return new ArchivedBroker(broker, await connect({ server: broker.url, token }), logs)
   }
 

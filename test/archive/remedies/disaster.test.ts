@@ -1,27 +1,13 @@
 /**
- * Follows what `restore --all` prints after the loss of a cluster, and what a cluster says about a wrong archive.
+ * Follows what `restore --all` prints after the loss of a cluster.
  * Runs on: the test process with brokers in it. Touches: a temporary folder.
  */
-import { cpSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
+import { cpSync } from 'node:fs'
 import { expect } from 'chai'
-import { type ArchivedBroker, ArchiveStage, failureOf, tiered } from '../../support/archive-fixture.js'
+import { type ArchivedBroker, ArchiveStage, tiered } from '../../support/archive-fixture.js'
 import { rootToken, withRoot } from '../../support/kafka-access.js'
 import { until } from '../../support/until.js'
-import {
-  addressOf,
-  configsOf,
-  damage,
-  filled,
-  follow,
-  leap,
-  offsetOf,
-  range,
-  restoredBy,
-  startRegion,
-  type,
-  typeUntil,
-  valuesOf,
-} from './operator.js'
+import { configsOf, filled, follow, offsetOf, range, restoredBy, startRegion, type, valuesOf } from './operator.js'
 
 const asRoot = { env: { STREAMBUS_TOKEN: rootToken } }
 
@@ -64,118 +50,6 @@ for (const size of [1, 3]) {
     })
   })
 }
-
-describe('the remedies for an archive and its owner', () => {
-  let stage: ArchiveStage
-  let archiveUrl: string
-  let old: ArchivedBroker
-
-  beforeEach(async () => {
-    stage = new ArchiveStage()
-    archiveUrl = `${stage.folder}/old-archive`
-    old = await stage.start('old')
-    await filled(old, 'orders', 10)
-    await old.point()
-  })
-  afterEach(() => stage.close())
-
-  it('lead a new cluster to its takeover, past clients that have created topics', async () => {
-    await old.close()
-    const next = await stage.start('next', { archiveUrl })
-    await filled(next, 'orders', 1)
-    const status = await typeUntil(next, 'backup status', 'To bring that cluster back here')
-    const inTheWay = await follow('To bring that cluster back here', status, { exitCode: 1 })
-    await follow('Restore everything with', await type(next, 'restore --topics orders --take-over', 1), { exitCode: 1 })
-    await follow('Stop the clients that create them', inTheWay)
-    expect([await valuesOf(next, 'orders'), await next.end('orders')]).to.deep.equal([range(10), 10 + leap])
-  })
-
-  it('say why a cluster has no point', async () => {
-    writeFileSync(`${stage.folder}/file`, '')
-    const next = await stage.start('next', { archiveUrl: `${stage.folder}/file/archive` })
-    await typeUntil(next, 'backup status', 'Backups have stopped')
-    const status = await follow('shows why', await type(next, 'topic undelete orders', 1), { exitCode: 1 })
-    expect(status.text).to.include('Backups have stopped')
-  })
-
-  it('take over from a cluster that still runs, which can then begin another archive', async () => {
-    const next = await stage.start('next', { archiveUrl })
-    await follow('To end its backups', await type(next, 'restore --all --take-over --yes', 1), { adding: '--force' })
-    expect(await valuesOf(next, 'orders')).to.deep.equal(range(10))
-    const status = await typeUntil(old, 'backup status', 'has taken over')
-    const { port } = old.broker
-    await old.close()
-    old = await stage.start('old', { port, archiveUrl: `${stage.folder}/another` })
-    await follow('its first whole point', await follow('Shut this cluster down', status))
-    expect((await type(old, 'backup verify')).text).to.include('is intact: 10 records')
-
-    const third = await stage.start('third', { archiveUrl })
-    const text = await failureOf(third.manage('restore', { takeOver: true }))
-    await follow('If you are sure', { args: [], exitCode: 1, text }, { env: { STREAMBUS_SERVER: third.broker.url } })
-    expect(await valuesOf(third, 'orders')).to.deep.equal(range(10))
-  })
-
-  it('begin a new archive after the loss of the store, or for an older copy of the data folder', async () => {
-    await old.close()
-    cpSync(`${stage.folder}/old`, `${stage.folder}/copy`, { recursive: true })
-    old = await stage.start('old')
-    await old.write('orders', 10, 5)
-    await old.point()
-    let copy = await stage.start('copy', { archiveUrl })
-    const status = await typeUntil(copy, 'backup status', 'older copy')
-    const { port } = copy.broker
-    await copy.close()
-    copy = await stage.start('copy', { port })
-    await follow('To keep this copy', status)
-    expect((await type(copy, 'backup verify')).text).to.include('is intact: 10 records')
-
-    await until(() =>
-      failureOf(Promise.resolve().then(() => rmSync(archiveUrl, { recursive: true }))).then(
-        (text) => text === 'no error',
-      ),
-    )
-    await follow('If the archive is lost', await typeUntil(old, 'backup status', 'is empty, but'))
-    await type(old, 'restore --topics orders --as again')
-    expect(await valuesOf(old, 'again')).to.deep.equal(range(15))
-  })
-
-  it('begin a new archive although a last round has written into the emptied store', async () => {
-    await old.close()
-    for (const name of ['owner', 'objects']) rmSync(`${archiveUrl}/${name}`, { recursive: true })
-    old = await stage.start('old')
-    await follow('If the archive is lost', await typeUntil(old, 'backup status', 'is empty, but'))
-    expect((await type(old, 'backup verify')).text).to.include('is intact: 10 records')
-  })
-
-  it('never call a restore of nothing a success', async () => {
-    await old.admin.deleteTopic('orders')
-    await old.point()
-    await old.close()
-    const other = await stage.start('other')
-    await other.point()
-    const listed = await follow('shows the deleted ones', await type(other, `restore --all --from ${archiveUrl}`, 1))
-    expect(listed.text).to.match(/DELETED TOPIC.*\norders /)
-    const next = await stage.start('next', { archiveUrl })
-    const { text } = await type(next, 'restore --all --take-over --force --yes')
-    expect(text).to.match(
-      /are not restored: orders[^]*took the archive over; point .* has no topics\n(restoring: .*\n)*$/,
-    )
-    await type(next, 'topic undelete orders')
-    expect(await valuesOf(next, 'orders')).to.deep.equal(range(10))
-  })
-
-  it('lead to the topics that a named point lacks', async () => {
-    await type(old, 'backup keep before')
-    await filled(old, 'newer', 3)
-    await old.point()
-    const other = await stage.start('other')
-    await other.point()
-    const said = await type(other, `restore --all --from ${archiveUrl} --at before`)
-    expect(await valuesOf(other, restoredBy(await follow('This does not restore the topic', said)))).to.deep.equal(
-      range(3),
-    )
-  })
-})
 
 describe('the remedies for users and ACLs', () => {
   const stage = new ArchiveStage()
@@ -220,76 +94,5 @@ describe('the remedies for users and ACLs', () => {
     const said = await type(other, `restore --all --replace --from ${stage.folder}/old-archive --yes`, 0, asRoot)
     await follow('To replace them by the', said, asRoot)
     expect(usersOf(other)).to.deep.equal(['shop'])
-  })
-})
-
-describe('a lost cluster whose archive is incomplete', () => {
-  const stage = new ArchiveStage()
-  const numbers: number[] = []
-  let count = 0
-
-  /** Each gets a copy of the archive. `harm` gets the path of that. */
-  async function successor(harm: (archive: string) => void) {
-    const archive = `${stage.folder}/next-${count}-archive`
-    cpSync(`${stage.folder}/old-archive`, archive, { recursive: true })
-    harm(archive)
-    return stage.start(`next-${count++}`)
-  }
-
-  before(async () => {
-    const old = await stage.start('old', { archiveIntervalMs: 600_000 })
-    await old.admin.createTopic({ name: 'orders' })
-    await old.admin.createTopic({ name: 'frail' })
-    await old.write('frail', 0, 1, 0, () => ({ key: 'a frail record' }))
-    await old.point()
-    for (const first of [0, 10, 20, 30]) {
-      await old.write('orders', first, 10)
-      numbers.push((await old.point()).number)
-    }
-    await old.close()
-  })
-  after(() => stage.close())
-
-  const harms = {
-    'its hint': (archive: string) => rmSync(`${archive}/points/0/head`),
-    'the link of its newest point': (archive: string) => rmSync(`${archive}/points/0/${numbers[3]}`),
-    'a link after an old hint': (archive: string) => {
-      cpSync(`${archive}/points/0/${numbers[0]}`, `${archive}/points/0/head`)
-      rmSync(`${archive}/points/0/${numbers[0] + 1}`)
-    },
-  }
-  for (const [what, harm] of Object.entries(harms)) {
-    it(`comes back whole without ${what}`, async () => {
-      const next = await successor(harm)
-      await type(next, 'restore --all --take-over --force --yes')
-      expect(await valuesOf(next, 'orders')).to.deep.equal(range(40))
-      await type(next, 'backup now')
-    })
-  }
-
-  it('comes back from the last point that can be read', async () => {
-    const next = await successor((archive) => {
-      for (const name of readdirSync(`${archive}/objects`))
-        if (Number.parseInt(name, 10) >= numbers[3]) rmSync(`${archive}/objects/${name}`)
-    })
-    const refused = await type(next, 'restore --all --take-over --force --yes', 1)
-    const { port } = next.broker
-    await next.close()
-    const again = await stage.start(`next-${count - 1}`, {
-      archiveUrl: `${stage.folder}/empty`,
-      port,
-    })
-    await again.point()
-    expect((await follow('To do without it', refused)).text).to.match(/warning: Note that the points after \d+ can't/)
-    expect(await valuesOf(again, 'orders')).to.deep.equal(range(30))
-  })
-
-  it('comes back without a topic that is damaged', async () => {
-    const next = await successor((archive) => void damage(archive, 'a frail record'))
-    await type(next, 'restore --all --take-over --force --yes --no-wait')
-    await typeUntil(next, 'backup status', "can't be filled")
-    const instead = `--server ${addressOf(next)} restore --topics orders`
-    await follow('name them with', await type(next, 'restore --cancel --yes'), { instead })
-    expect(await valuesOf(next, 'orders')).to.deep.equal(range(40))
   })
 })

@@ -6,7 +6,7 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { setTimeout as delay } from 'node:timers/promises'
 import { expect } from 'chai'
 import { connect } from '#src/client/index.js'
-import { ArchivedBroker, type ArchiveStage, objectsHolding } from '../../support/archive-fixture.js'
+import { ArchivedBroker, type ArchiveStage, objectsHolding, quickArchive } from '../../support/archive-fixture.js'
 import { TestCluster } from '../../support/cluster-fixture.js'
 import { type CliOptions, runCli } from '../../support/run-cli.js'
 import type { FailoverOption } from '../../support/test-clusters.js'
@@ -137,12 +137,8 @@ export async function startRegion(
   failover: FailoverOption = {},
 ): Promise<ArchivedBroker> {
   if (size === 1) return stage.start(name, options)
-  const config = {
-    archiveUrl: `${stage.folder}/${name}-archive`,
-    archiveIntervalMs: 1000,
-    retentionCheckIntervalMs: 20,
-    ...options,
-  }
+  const config = { ...quickArchive, archiveUrl: `${stage.folder}/${name}-archive`, ...options }
+  stage.time.share()
   const cluster = await TestCluster.start({ config, ...failover })
   const first = new ArchivedBroker(cluster.broker(0), await connect({ server: cluster.url(0) }), [])
   first.close = async () => {
