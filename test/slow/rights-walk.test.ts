@@ -5,7 +5,7 @@
 import { expect } from 'chai'
 import { signTicket } from '#src/client/sign-ticket.js'
 import { hiding, onAllKinds, team } from '../support/rights/acls.js'
-import { isRefusal, probes } from '../support/rights/probes.js'
+import { isRefusal, type Probe, probes } from '../support/rights/probes.js'
 import { Stage } from '../support/rights/stage.js'
 
 type Has = (operation: string, resource: string) => boolean
@@ -61,7 +61,7 @@ describe('every request of every protocol', () => {
       rights.split(' + ').every((right) => has(...(right.split(' ') as [string, string])))
     const seesCluster = ['describe', 'alter'].some((operation) => has(operation, 'cluster'))
     const wrong: string[] = []
-    for (const probe of some) {
+    const judge = async (probe: Probe) => {
       const { name, needs } = probe
       const answer = await probe.send(lines)
       const isAllowed = needs === '' || needs.split(' | ').some(hasAll)
@@ -70,6 +70,9 @@ describe('every request of every protocol', () => {
       if (isRefused === isAllowed) wrong.push(`${name} needs "${needs}", but got ${answer.slice(0, 200)}`)
       if (!seesCluster && hidden.test(answer)) wrong.push(`${name} reveals ${hidden.exec(answer)![0]}`)
     }
+    // Each protocol has its own connection, so they walk side by side.
+    const walks = Map.groupBy(some, ({ name }) => name.split(' ')[0])
+    await Promise.all(walks.values().map((own) => Array.fromAsync(own, judge)))
     expect(wrong).to.deep.equal([])
   }
 
