@@ -4,8 +4,7 @@
  */
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect } from 'chai'
 import { freePorts } from '#src/tools/bench/free-port.js'
@@ -13,6 +12,7 @@ import { connect } from '#src/client/index.js'
 import { killWithParent } from '#src/tools/local-cluster/kill-with-parent.js'
 import { until } from '../support/cluster-fixture.js'
 import { runCli } from '../support/run-cli.js'
+import { temporaryFolder } from '../support/temporary-folder.js'
 
 describe('npm run cluster', function () {
   let folder: string
@@ -27,7 +27,7 @@ describe('npm run cluster', function () {
   const untilMetric = (pattern: RegExp) => until(String(pattern), async () => pattern.test(await metrics()))
 
   before(async () => {
-    folder = mkdtempSync(join(tmpdir(), 'streambus-local-'))
+    folder = temporaryFolder()
     // Three brokers, ten ports apart, and room for the cluster that an error proposes.
     port = await freePorts(123)
     const file = join(folder, 'settings.yaml')
@@ -44,7 +44,6 @@ describe('npm run cluster', function () {
 
   after(() => {
     child.kill('SIGKILL')
-    rmSync(folder, { recursive: true, maxRetries: 5 })
   })
 
   it('names the process that has taken its port, and another port', async () => {

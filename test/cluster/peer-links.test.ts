@@ -6,9 +6,8 @@ import { peerRingBytes } from '#core/base/config/buffer-sizes.js'
 import { expect } from 'chai'
 import { createHash, X509Certificate } from 'node:crypto'
 import { once } from 'node:events'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { writeFileSync } from 'node:fs'
 import * as net from 'node:net'
-import { tmpdir } from 'node:os'
 import * as tls from 'node:tls'
 import type { BrokerConfig } from '#core/base/config/broker-config.js'
 import { peerLimits } from '#core/base/config/peer-limits.js'
@@ -26,6 +25,7 @@ import { PeerProxy } from '#src/broker/cluster/peer-proxy.js'
 import { Kind, wireBytesOf } from '#workers/shared/peer-wire/wire.js'
 import { selfSigned } from '../support/certificates.js'
 import { until } from '../support/cluster-fixture.js'
+import { temporaryFolder } from '../support/temporary-folder.js'
 
 const host = '127.0.0.1'
 const cleanUps: (() => unknown)[] = []
@@ -151,7 +151,7 @@ async function narrowPathTo({ peers }: Node) {
 }
 
 describe('links between brokers', () => {
-  const folder = mkdtempSync(`${tmpdir()}/streambus-peers-`)
+  const folder = temporaryFolder()
   const secure = { tlsCertificateFile: `${folder}/cert.pem`, tlsKeyFile: `${folder}/key.pem` }
   let silent: ReturnType<typeof stranger>
 
@@ -169,10 +169,7 @@ describe('links between brokers', () => {
 
   afterEach(() => Promise.all(cleanUps.splice(1).map(async (cleanUp) => cleanUp())))
 
-  after(async () => {
-    await cleanUps.pop()!()
-    rmSync(folder, { recursive: true })
-  })
+  after(() => cleanUps.pop()!())
 
   for (const [name, config] of Object.entries({ 'without TLS': {}, 'with TLS': secure })) {
     it(`carry everything both ways when one side dials, report an end, and come back: ${name}`, async () => {

@@ -2,11 +2,11 @@
  * The documented steps of a rotation of the cluster's secret, on three brokers under load.
  * Runs on: the test process with three brokers in it. Touches: a temporary folder.
  */
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { writeFileSync } from 'node:fs'
 import { expect } from 'chai'
 import { TestCluster, until } from '../support/cluster-fixture.js'
 import { runCli } from '../support/run-cli.js'
+import { temporaryFolder } from '../support/temporary-folder.js'
 
 describe("a rotation of the cluster's secret", () => {
   const [old, fresh, third] = ['the secret that has leaked', 'the secret that replaces it', 'yet another long secret']
@@ -26,7 +26,7 @@ describe("a rotation of the cluster's secret", () => {
   }
 
   before(async () => {
-    folder = mkdtempSync(`${tmpdir()}/streambus-secret-`)
+    folder = temporaryFolder()
     for (const id of ids) write(id, old)
     const config = (id: number) => ({
       clusterSecret: '',
@@ -35,10 +35,7 @@ describe("a rotation of the cluster's secret", () => {
     })
     cluster = await TestCluster.start({ config })
   })
-  after(async () => {
-    await cluster.close()
-    rmSync(folder, { recursive: true })
-  })
+  after(() => cluster.close())
 
   it('fails no write, loses no record, and closes no connection', async () => {
     await runCli(['topic', 'create', 'orders', '--server', cluster.url(0)])

@@ -3,9 +3,8 @@
  * Runs on: the test process with three brokers in it. Touches: a temporary folder, the system's tar.
  */
 import { execFileSync } from 'node:child_process'
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import { mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { request } from 'node:https'
-import { tmpdir } from 'node:os'
 import { gunzipSync } from 'node:zlib'
 import { expect } from 'chai'
 import { createToken, scramKeysOf } from '#src/broker/gateway/token-hashing.js'
@@ -15,6 +14,7 @@ import { TestCluster, until } from '../support/cluster-fixture.js'
 import { KafkaClient } from '../support/kafka-client.js'
 import { batchOf } from '../support/kafka-fixture.js'
 import { runCli } from '../support/run-cli.js'
+import { temporaryFolder } from '../support/temporary-folder.js'
 
 describe('inspecting a cluster', () => {
   const [admin, scraper, wrong] = [createToken(), createToken(), createToken()]
@@ -48,7 +48,7 @@ describe('inspecting a cluster', () => {
   const unpacked = (name: string) => gunzipSync(readFileSync(`${folder}/${name}`)).toString()
 
   before(async () => {
-    folder = mkdtempSync(`${tmpdir()}/streambus-support-`)
+    folder = temporaryFolder()
     const authority = await Authority.make()
     const { cert, key } = await authority.issue({ validUntil: new Date(Date.now() + 90 * 86_400_000) })
     ca = authority.cert
@@ -79,7 +79,6 @@ describe('inspecting a cluster', () => {
   after(async () => {
     delete process.env['TEST_SECRET_ACCESS_KEY']
     await cluster.close()
-    rmSync(folder, { recursive: true })
   })
 
   it('finds what each broker lacks for production', async () => {

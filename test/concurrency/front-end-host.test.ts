@@ -4,9 +4,8 @@
  */
 import { expect } from 'chai'
 import { once } from 'node:events'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { writeFileSync } from 'node:fs'
 import { createConnection } from 'node:net'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { Worker } from 'node:worker_threads'
@@ -19,6 +18,7 @@ import { type FrontEndHost, FrontEndProxy } from '#src/broker/threads/front-end-
 import type { FrontEndRings } from '#src/broker/threads/front-end-workers.js'
 import { findWorkers } from '#src/broker/worker-files.js'
 import { type Client, connect } from '#src/client/index.js'
+import { temporaryFolder } from '../support/temporary-folder.js'
 import type { LineSettings } from './line-front-end.js'
 
 class LineProxy extends FrontEndProxy<number> {
@@ -93,7 +93,7 @@ describe('the host of a front end in a worker', () => {
   }
 
   before(async () => {
-    folder = mkdtempSync(join(tmpdir(), 'streambus-host-'))
+    folder = temporaryFolder()
     const tokensFile = writeTokens('admin', 'produce', 'consume')
     const memory = { journalMemoryBytes: 4 << 20, volatileMemoryBytes: 2 << 20, pinShards: false }
     const dataFolder = join(folder, 'data')
@@ -110,7 +110,6 @@ describe('the host of a front end in a worker', () => {
   after(async () => {
     await client.close()
     await broker.close()
-    rmSync(folder, { recursive: true, force: true })
   })
 
   it('writes to a topic that was created after its start, if the token has the right', async () => {

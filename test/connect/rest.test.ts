@@ -4,10 +4,9 @@
  */
 import { expect } from 'chai'
 import { once } from 'node:events'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { writeFileSync } from 'node:fs'
 import { get } from 'node:https'
 import { connect as connectSocket } from 'node:net'
-import { tmpdir } from 'node:os'
 import { createToken } from '#src/broker/gateway/token-hashing.js'
 import { type Broker, type Client, connect, startBroker } from '#src/index.js'
 import { Store } from '#src/tools/connect/store.js'
@@ -15,6 +14,7 @@ import { Postgres } from '../../bench/support/postgres.js'
 import { killPrograms } from '../kafka/program.js'
 import { root, rootEntry } from '../support/access-fixture.js'
 import { Authority } from '../support/certificates.js'
+import { temporaryFolder } from '../support/temporary-folder.js'
 import { skipWithoutPostgres } from './stage.js'
 import { Endpoint, secret, TestWorker } from './workers.js'
 
@@ -41,7 +41,7 @@ describe("Connect's REST API", () => {
   }
 
   before(async () => {
-    folder = mkdtempSync(`${tmpdir()}/streambus-rest-`)
+    folder = temporaryFolder()
     const rights = 'roles: [produce, consume], topics: [_connector, shop], groups: [streambus-connect]'
     writeFileSync(
       `${folder}/tokens`,
@@ -67,7 +67,6 @@ describe("Connect's REST API", () => {
     endpoint.close()
     await client.close()
     await broker.close()
-    rmSync(folder, { recursive: true })
   })
 
   it('admits only admins, and no web pages', async () => {

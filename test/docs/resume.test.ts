@@ -4,11 +4,11 @@
  */
 import { expect } from 'chai'
 import { type ChildProcess, spawn } from 'node:child_process'
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, watch, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { mkdirSync, readFileSync, symlinkSync, watch, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { connect } from '#src/client/index.js'
 import { FakeBroker } from '../support/fake-broker.js'
+import { temporaryFolder } from '../support/temporary-folder.js'
 import { readText, root } from '../tidy/source-tree.js'
 import { blocksOf } from './page-blocks.js'
 
@@ -24,7 +24,7 @@ describe('the program of "Resume after a restart"', function () {
 
   before(async () => {
     broker = await FakeBroker.start()
-    folder = mkdtempSync(join(tmpdir(), 'streambus-resume-'))
+    folder = temporaryFolder()
     mkdirSync(join(folder, 'node_modules'))
     symlinkSync(root, join(folder, 'node_modules/streambus'))
     const block = blocksOf(page, readText(page)).find(({ text }) => text.includes("'totals.json'"))!
@@ -34,7 +34,6 @@ describe('the program of "Resume after a restart"', function () {
   after(async () => {
     program?.kill('SIGKILL')
     await broker.stop()
-    rmSync(folder, { recursive: true, force: true })
   })
 
   const start = (): Promise<number | null> => {

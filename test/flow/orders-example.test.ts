@@ -3,12 +3,12 @@
  * Runs on: the test process; the example's processes, Chromium.
  */
 import { once } from 'node:events'
-import { chmodSync, mkdtempSync, readdirSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { chmodSync, readdirSync } from 'node:fs'
 import { expect } from 'chai'
 import type { Browser } from 'playwright-core'
 import { launchChromium } from '../../bench/support/chromium.js'
 import { endAll, isRunning, runTool, Said, start } from '../../bench/support/processes.js'
+import { temporaryFolder } from '../support/temporary-folder.js'
 import { until } from '../support/until.js'
 
 describe('the example with orders (long)', () => {
@@ -17,14 +17,11 @@ describe('the example with orders (long)', () => {
 
   before(async () => {
     browser = await launchChromium()
-    folder = mkdtempSync(`${tmpdir()}/streambus-example-`)
+    folder = temporaryFolder()
     chmodSync(folder, 0o755)
   })
 
-  after(async () => {
-    await Promise.all([browser.close(), endAll()])
-    rmSync(folder, { recursive: true })
-  })
+  after(() => Promise.all([browser.close(), endAll()]))
 
   it('shows inserts, updates and deletions, closes their windows, and leaves nothing behind', async () => {
     const options = { detached: true, env: { ...process.env, TMPDIR: folder } }

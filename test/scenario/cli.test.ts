@@ -4,8 +4,7 @@
  * Runs on: the test process, with commands and shells as processes of their own.
  */
 import { expect } from 'chai'
-import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readFileSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { releaseVersion } from '#core/version.js'
 import { type Broker, startBroker } from '#src/broker/start-broker.js'
@@ -13,6 +12,7 @@ import { type Client, connect } from '#src/client/index.js'
 import { runProgram } from '#src/cli/run-program.js'
 import { stretchedEnv } from '../support/patient-time.js'
 import { type CliOptions, type CliResult, runCli } from '../support/run-cli.js'
+import { temporaryFolder } from '../support/temporary-folder.js'
 
 const small = { journalMemoryBytes: 4 << 20, volatileMemoryBytes: 2 << 20, shards: 1, pinShards: false } as const
 
@@ -24,7 +24,7 @@ describe('command line with a broker', function () {
   let topicCount = 0
 
   before(async () => {
-    folder = mkdtempSync(join(tmpdir(), 'streambus-cli-'))
+    folder = temporaryFolder()
     broker = await startBroker({ ...small, dataFolder: join(folder, 'data'), port: 0 })
     client = await connect({ server: `127.0.0.1:${broker.port}` })
   })
@@ -32,7 +32,6 @@ describe('command line with a broker', function () {
   after(async () => {
     await client.close()
     await broker.close()
-    rmSync(folder, { recursive: true, force: true })
   })
 
   function run(args: readonly string[], options: CliOptions = {}): Promise<CliResult> {

@@ -5,17 +5,14 @@
 import { expect } from 'chai'
 import { WebSocket } from 'ws'
 import { ByteReader } from '#core/base/bytes/byte-reader.js'
-import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import * as codecs from '#core/wire/protocol/codecs.generated.js'
 import { FrameWriter } from '#core/wire/protocol/frame.js'
 import { sendChanges } from '#src/client/row-requests.js'
 import { connect } from '#src/index.js'
 import { askBroker } from '../support/console-client.js'
+import { failureOf } from '../support/failures.js'
 import { RawClient } from '../support/gateway-fixture.js'
 import { type OidcFixture, startOidcFixture } from '../support/oidc-fixture.js'
-
-const failureOf = (promise: Promise<unknown>): Promise<StreamBusError> =>
-  promise.then(() => expect.fail('nothing failed'), StreamBusError.from)
 
 describe('the reasons of errors', () => {
   let fixture: OidcFixture

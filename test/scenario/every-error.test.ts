@@ -4,8 +4,7 @@
  */
 import { expect } from 'chai'
 import { once } from 'node:events'
-import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { WebSocket } from 'ws'
 import { ByteReader } from '#core/base/bytes/byte-reader.js'
@@ -25,6 +24,7 @@ import { type Broker, type BrokerOptions, startBroker } from '#src/broker/start-
 import { type Client, connect } from '#src/client/index.js'
 import { batchAround, recordsOf } from '../support/faulty-batches.js'
 import { batchOf, RawClient } from '../support/gateway-fixture.js'
+import { temporaryFolder } from '../support/temporary-folder.js'
 import { listFiles, readText, root } from '../tidy/source-tree.js'
 
 const small = { journalMemoryBytes: 4 << 20, volatileMemoryBytes: 2 << 20, shards: 1, pinShards: false } as const
@@ -51,7 +51,7 @@ describe('every error', () => {
   let partitionId: number
 
   before(async () => {
-    folder = mkdtempSync(join(tmpdir(), 'streambus-errors-'))
+    folder = temporaryFolder()
     const limits = { maxSendBufferBytes: 64 * 1024, maxFrameBytes: 2 << 20 }
     broker = await startBroker({ ...small, ...limits, dataFolder: join(folder, 'live'), port: 0 })
     client = await connect({ server: `127.0.0.1:${broker.port}` })
@@ -64,7 +64,6 @@ describe('every error', () => {
     raw.ws.terminate()
     await client.close()
     await broker.close()
-    rmSync(folder, { recursive: true, force: true })
   })
 
   async function openRaw(): Promise<RawClient> {

@@ -3,9 +3,6 @@
  * Runs on: the test process, with a broker in it. Touches: a temporary data folder.
  */
 import { expect } from 'chai'
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import type { Worker } from 'node:worker_threads'
 import { WebSocket } from 'ws'
 import { type Broker, startBroker } from '#src/broker/start-broker.js'
@@ -13,11 +10,12 @@ import { type TestHooks, workersIn } from '#src/broker/test-hooks.js'
 import { findWorkers } from '#src/broker/worker-files.js'
 import { type Client, connect, type ConsumerOptions, StreamBusError } from '#src/client/index.js'
 import { TcpProxy } from '../support/tcp-proxy.js'
+import { temporaryFolder } from '../support/temporary-folder.js'
 
 const countries = ['DE', 'FR', 'US', 'IT']
 
 describe('a consumer with a filter', () => {
-  const dataFolder = mkdtempSync(join(tmpdir(), 'streambus-filters-'))
+  const dataFolder = temporaryFolder()
   let broker: Broker
   let client: Client
   const filterWorkers: Worker[] = []
@@ -49,10 +47,7 @@ describe('a consumer with a filter', () => {
     await produce('orders', 4000, 2000)
   })
 
-  after(async () => {
-    await stop()
-    rmSync(dataFolder, { recursive: true, force: true })
-  })
+  after(() => stop())
 
   /** Records with `id` from `from` on, in batches of some hundred. */
   async function produce(topic: string, from: number, count: number, compression?: 'gzip'): Promise<void> {

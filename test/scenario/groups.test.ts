@@ -4,8 +4,7 @@
  * Runs on: the test process, with brokers in it.
  */
 import { expect } from 'chai'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { WebSocket } from 'ws'
 import { ByteReader } from '#core/base/bytes/byte-reader.js'
@@ -15,6 +14,7 @@ import { type Broker, type BrokerOptions, startBroker } from '#src/broker/start-
 import { connect } from '#src/client/index.js'
 import { createToken } from '#src/broker/gateway/token-hashing.js'
 import { RawClient } from '../support/gateway-fixture.js'
+import { temporaryFolder } from '../support/temporary-folder.js'
 import { until } from '../support/until.js'
 
 const all = codecs.codecs
@@ -90,7 +90,7 @@ describe('consumer groups on a broker', () => {
   }
 
   before(async () => {
-    folder = mkdtempSync(join(tmpdir(), 'streambus-groups-'))
+    folder = temporaryFolder()
     await start()
     const admin = await connect({ server: `127.0.0.1:${broker.port}` })
     topicId = (await admin.admin().createTopic({ name: 'orders', partitions: 4 })).topicId
@@ -101,7 +101,6 @@ describe('consumer groups on a broker', () => {
   after(async () => {
     client.raw.ws.terminate()
     await broker.close()
-    rmSync(folder, { recursive: true, force: true })
   })
 
   async function crash(options: BrokerOptions = {}): Promise<void> {

@@ -2,17 +2,16 @@
  * A group's lag in time and in records: after a restart, inside a batch, and after partitions were added.
  * Runs on: the test process, with a broker in it.
  */
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
 import { expect } from 'chai'
 import { type Broker, type Client, connect, startBroker } from '#src/index.js'
 import { runCli } from '../support/run-cli.js'
+import { temporaryFolder } from '../support/temporary-folder.js'
 import { until } from '../support/until.js'
 
 const minuteMs = 60_000
 
 describe("a group's lag", () => {
-  const dataFolder = mkdtempSync(`${tmpdir()}/streambus-lag-`)
+  const dataFolder = temporaryFolder()
   let broker: Broker
   let client: Client
 
@@ -26,10 +25,7 @@ describe("a group's lag", () => {
     await broker.close()
   }
   before(start)
-  after(async () => {
-    await stop()
-    rmSync(dataFolder, { recursive: true })
-  })
+  after(() => stop())
 
   /** Returns the timestamp that the lag in time counts from, as an interval, since the clock runs meanwhile. */
   async function sinceOf(topic: string, offset: number): Promise<[number, number]> {

@@ -3,13 +3,11 @@
  * Runs on: the test process, with a broker in it.
  */
 import { expect } from 'chai'
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import { Api } from '#core/wire/protocol/codecs.generated.js'
 import { type Broker, startBroker } from '#src/broker/start-broker.js'
 import type { Call } from '#src/client/connection.js'
 import { type Client, type Consumer, connect } from '#src/client/index.js'
+import { temporaryFolder } from '../support/temporary-folder.js'
 import { until } from '../support/until.js'
 
 describe('a late commit', () => {
@@ -27,7 +25,7 @@ describe('a late commit', () => {
   const commit = (nextOffset: number): Promise<void> => consumer.commit({ topic: 'orders', partition: 0, nextOffset })
 
   before(async () => {
-    folder = mkdtempSync(join(tmpdir(), 'streambus-late-'))
+    folder = temporaryFolder()
     broker = await startBroker({ dataFolder: folder, port: 0, shards: 1, logLevel: 'error' })
     client = await connect({ server: broker.url })
     await client.admin().createTopic({ name: 'orders' })
@@ -58,7 +56,6 @@ describe('a late commit', () => {
   after(async () => {
     await client?.close()
     await broker?.close()
-    rmSync(folder, { recursive: true, force: true })
   })
 
   it('does not undo a commit backwards', async () => {

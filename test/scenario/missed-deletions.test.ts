@@ -3,9 +3,9 @@
  * Runs on: the test process. Touches: a broker with a temporary folder.
  */
 import { expect } from 'chai'
-import type { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { type Broker, startBroker } from '#src/broker/start-broker.js'
 import { type Client, connect, type Consumer, type ConsumerOptions } from '#src/client/index.js'
+import { errorOf } from '../support/failures.js'
 import { GrpcClient } from '../support/grpc-client.js'
 import { HttpClient } from '../support/http-client.js'
 import { JsonSocket } from '../support/json-socket.js'
@@ -28,11 +28,6 @@ describe('a reader that has missed deletions', () => {
   let topicCount = 0
 
   const put = (key: string, value: string | null = '1') => client.producer().send({ topic, key, value })
-  const failureOf = (outcome: Promise<unknown>): Promise<StreamBusError> =>
-    outcome.then(
-      () => expect.fail('it succeeded'),
-      (error) => error,
-    )
 
   /** Resolves once the log has no trace of the key. */
   async function purge(key: string): Promise<void> {
@@ -140,7 +135,7 @@ describe('a reader that has missed deletions', () => {
     const early = await startOfCall()
     await purge('a')
     for (const start of [{ from }, { offsets: { ...early, next: { 0: 2 } } }]) {
-      expect((await failureOf(grpc.read(topic, { start }))).name).to.equal('OFFSET_OUT_OF_RANGE')
+      expect((await errorOf(grpc.read(topic, { start }))).name).to.equal('OFFSET_OUT_OF_RANGE')
     }
     const offsets = { ...(await startOfCall()), next: { 0: 2 } }
     expect(await grpc.read(topic, { start: { offsets } })).to.have.length(1)
@@ -152,7 +147,7 @@ describe('a reader that has missed deletions', () => {
     await read({ group: topic, from: 'earliest' })
     await purge('a')
     await put('c')
-    const error = await failureOf(read({ from: { token } }))
+    const error = await errorOf(read({ from: { token } }))
     expect(error.name).to.equal('OFFSET_OUT_OF_RANGE')
     expect(error.remedy).to.contain('delete.retention.ms')
     for (const options of [{ from: { offsets: { 0: 3 } } }, { from: 3 }, { group: topic }]) {
@@ -173,7 +168,7 @@ describe('a reader that has missed deletions', () => {
       const readOn = async () => {
         for await (const record of loop) if (record.keyText() === 'end') return
       }
-      expect((await failureOf(readOn())).name).to.equal('OFFSET_OUT_OF_RANGE')
+      expect((await errorOf(readOn())).name).to.equal('OFFSET_OUT_OF_RANGE')
     })
   }
 
@@ -185,7 +180,7 @@ describe('a reader that has missed deletions', () => {
       const changes: unknown[] = []
       const map = await away.topic<number>(topic).liveMap({ onChange: (...change) => changes.push(change) })
       const consumer = away.consumer({ topic })
-      const failure = failureOf(keysOf(consumer))
+      const failure = errorOf(keysOf(consumer))
       await until(() => consumer.position(0) === 3)
       isCut = true
       proxy.cutAll()

@@ -3,11 +3,9 @@
  * Runs on: the test process, with the built workers.
  */
 import { expect } from 'chai'
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import { type Broker, startBroker } from '#src/broker/start-broker.js'
 import { type Client, connect, type StartPoint } from '#src/client/index.js'
+import { temporaryFolder } from '../support/temporary-folder.js'
 
 const partitionCount = 3
 const recordCount = 300
@@ -20,7 +18,7 @@ describe('where a consumer begins, on a real broker', () => {
   let startMs: number
 
   before(async () => {
-    dataFolder = mkdtempSync(join(tmpdir(), 'streambus-start-points-'))
+    dataFolder = temporaryFolder()
     await start()
     await client.admin().createTopic({ name: 't', partitions: partitionCount })
     // The last record is a minute old: one a minute, over the partitions in turn.
@@ -32,10 +30,7 @@ describe('where a consumer begins, on a real broker', () => {
     await produce(200, recordCount)
   })
 
-  after(async () => {
-    await stop()
-    rmSync(dataFolder, { recursive: true, force: true })
-  })
+  after(() => stop())
 
   async function start(): Promise<void> {
     const memory = { journalMemoryBytes: 4 << 20, volatileMemoryBytes: 2 << 20, pinShards: false }

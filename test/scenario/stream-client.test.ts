@@ -2,10 +2,8 @@
  * The client's streams and keys against a real broker, and the broker's side of streambus.streams.v1.
  * Runs on: the test process, a broker in the process.
  */
-import { mkdtempSync, rmSync } from 'node:fs'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import { tmpdir } from 'node:os'
 import { expect } from 'chai'
 import { WebSocket } from 'ws'
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
@@ -28,6 +26,7 @@ import {
 import { until } from '../support/cluster-fixture.js'
 import { collect, failureOf, numbers, signers, smallBroker, writeSigners } from '../support/stream-client-tools.js'
 import { TcpProxy } from '../support/tcp-proxy.js'
+import { temporaryFolder } from '../support/temporary-folder.js'
 
 const { token } = signers.app
 const transports = ['websocket', 'http'] as const
@@ -40,7 +39,7 @@ describe('the client', () => {
   let pathCount = 0
 
   before(async () => {
-    folder = mkdtempSync(`${tmpdir()}/streambus-stream-client-`)
+    folder = temporaryFolder()
     broker = await startBroker({ ...smallBroker, temporary: true, tokensFile: await writeSigners(`${folder}/tokens`) })
     main = await connect({ server: `127.0.0.1:${broker.port}`, token })
   })
@@ -50,7 +49,6 @@ describe('the client', () => {
   after(async () => {
     await main.close()
     await broker.close()
-    rmSync(folder, { recursive: true })
   })
 
   function clientWith(options: StreamClientOptions = {}) {

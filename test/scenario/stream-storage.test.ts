@@ -3,8 +3,7 @@
  * 0.8 left behind and that every later build must read.
  * Runs on: the test process with a broker in it. Touches: a temporary folder.
  */
-import { mkdtempSync, readdirSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect } from 'chai'
 import { describeKafkaSettings } from '#core/base/config/kafka-topic-config.js'
@@ -12,6 +11,7 @@ import { type Broker, startBroker } from '#src/broker/start-broker.js'
 import { type Client, connect } from '#src/client/index.js'
 import { until } from '../support/cluster-fixture.js'
 import { unpack } from '../support/stored-folder.js'
+import { temporaryFolder } from '../support/temporary-folder.js'
 import { root } from '../tidy/source-tree.js'
 
 const json = { 'content-type': 'application/json' }
@@ -23,7 +23,7 @@ describe('a stored folder with streams', () => {
   let client: Client
 
   before(async () => {
-    dataFolder = mkdtempSync(join(tmpdir(), 'streambus-stream-storage-'))
+    dataFolder = temporaryFolder()
     unpack(join(root, 'test/vectors/streams-v1'), dataFolder)
     const small = { shards: 1, journalMemoryBytes: 4 << 20, diskReserveBytes: 0 }
     const onlySweeps = { retentionCheckIntervalMs: 20, compactionCheckIntervalMs: 3_600_000 }
@@ -34,7 +34,6 @@ describe('a stored folder with streams', () => {
   after(async () => {
     await client?.close()
     await broker?.close()
-    rmSync(dataFolder, { recursive: true, force: true })
   })
 
   async function send(path: string, init: RequestInit = {}) {

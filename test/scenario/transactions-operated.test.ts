@@ -3,8 +3,7 @@
  * killed broker of release 0.9 left behind and that every later build must read.
  * Runs on: the test process with a broker in it, commands as processes of their own. Touches: a temporary folder.
  */
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { writeFileSync } from 'node:fs'
 import { expect } from 'chai'
 import { type Broker, startBroker } from '#src/broker/start-broker.js'
 import { type Client, connect, type StreamBusError } from '#src/client/index.js'
@@ -12,6 +11,7 @@ import { createToken } from '#src/broker/gateway/token-hashing.js'
 import { consumeAll } from '../support/keyed-history.js'
 import { runCli } from '../support/run-cli.js'
 import { unpack } from '../support/stored-folder.js'
+import { temporaryFolder } from '../support/temporary-folder.js'
 import { root } from '../tidy/source-tree.js'
 
 const grants = {
@@ -35,7 +35,7 @@ describe('transactions on a broker with tokens', () => {
   let broker: Broker
 
   before(async () => {
-    folder = mkdtempSync(`${tmpdir()}/streambus-transactions-`)
+    folder = temporaryFolder()
     unpack(`${root}/test/vectors/transactions-v1`, `${folder}/data`)
     const entries = Array.from(
       tokens,
@@ -52,7 +52,6 @@ describe('transactions on a broker with tokens', () => {
   after(async () => {
     await Promise.allSettled(Object.values(clients).map((client) => client.close({ timeoutMs: 1 })))
     await broker.close()
-    rmSync(folder, { recursive: true, force: true })
   })
 
   const valuesOf = async (topic: string) => (await consumeAll(clients.admin, { topic })).map(({ value }) => value)

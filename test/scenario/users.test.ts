@@ -2,8 +2,7 @@
  * Users and ACLs on one broker, through the command line, HTTP and both subprotocols.
  * Runs on: the test process, with a broker in it.
  */
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect } from 'chai'
 import { aclKeyOf } from '#core/cluster/metadata/rows.js'
@@ -17,6 +16,7 @@ import { JsonSocket } from '../support/json-socket.js'
 import { KafkaClient } from '../support/kafka-client.js'
 import { runCli } from '../support/run-cli.js'
 import { scram } from '../support/scram-client.js'
+import { temporaryFolder } from '../support/temporary-folder.js'
 
 describe('users and ACLs', () => {
   const small = { port: 0, shards: 1, journalMemoryBytes: 4 << 20, temporary: true }
@@ -30,7 +30,7 @@ describe('users and ACLs', () => {
   let socket: JsonSocket
 
   before(async () => {
-    folder = mkdtempSync(join(tmpdir(), 'streambus-users-'))
+    folder = temporaryFolder()
     const keep = (entry: unknown) => void logged.push(JSON.stringify(entry))
     const log = { debug: keep, info: keep, warn: keep, error: keep, audit: keep }
     const tokenEntries = rootEntry + entryOf('scraper', scraper, 'roles: [metrics]')
@@ -42,7 +42,6 @@ describe('users and ACLs', () => {
   after(async () => {
     socket.close()
     await broker.close()
-    rmSync(folder, { recursive: true })
   })
 
   /** Returns the exit code, stdout and stderr as one text. */

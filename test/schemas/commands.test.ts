@@ -3,14 +3,14 @@
  */
 import { execFileSync } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
-import { tmpdir } from 'node:os'
 import { resolve } from 'node:path'
 import { expect } from 'chai'
 import { KafkaFixture } from '../support/kafka-fixture.js'
 import { runCli } from '../support/run-cli.js'
 import { avroValue, BareRegistry, order, orderWith, orderWithNote, record, textOf } from '../support/schema-fixture.js'
+import { temporaryFolder } from '../support/temporary-folder.js'
 
 describe('commands for schemas', () => {
   let folder: string
@@ -29,13 +29,10 @@ describe('commands for schemas', () => {
   }
 
   before(async () => {
-    folder = mkdtempSync(`${tmpdir()}/streambus-schemas-`)
+    folder = temporaryFolder()
     ;[own, other] = await Promise.all([KafkaFixture.start(), KafkaFixture.start()])
   })
-  after(async () => {
-    await Promise.all([own.broker.close(), other.broker.close()])
-    rmSync(folder, { recursive: true })
-  })
+  after(() => Promise.all([own.broker.close(), other.broker.close()]))
 
   it('migrate keeps ids, references, levels and deletions, and stops at an id that is taken', async () => {
     const [source, target] = [other, own].map(({ broker }) => new BareRegistry(broker.port))

@@ -4,9 +4,8 @@
  * Runs on: the test process, with brokers and commands as processes of their own.
  */
 import { expect } from 'chai'
-import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { chmodSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { createServer, type Server } from 'node:net'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { WebSocket } from 'ws'
 import type { StreamBusError } from '#core/base/errors/streambus-error.js'
@@ -18,6 +17,7 @@ import { connect } from '#src/client/index.js'
 import { frontEnds } from '../support/gateway-fixture.js'
 import { consumeAll } from '../support/keyed-history.js'
 import { type CliOptions, runCli } from '../support/run-cli.js'
+import { temporaryFolder } from '../support/temporary-folder.js'
 
 const small = { journalMemoryBytes: 4 << 20, volatileMemoryBytes: 2 << 20, shards: 1, pinShards: false } as const
 const nobody = 65_534
@@ -45,7 +45,7 @@ describe('bad input', function () {
   let server: string
 
   before(async () => {
-    folder = mkdtempSync(join(tmpdir(), 'streambus-bad-input-'))
+    folder = temporaryFolder()
     broker = await startBroker({ ...small, dataFolder: join(folder, 'live'), port: 0 })
     server = `127.0.0.1:${broker.port}`
     const client = await connect({ server })
@@ -53,10 +53,7 @@ describe('bad input', function () {
     await client.close()
   })
 
-  after(async () => {
-    await broker.close()
-    rmSync(folder, { recursive: true, force: true })
-  })
+  after(() => broker.close())
 
   describe('in the configuration of a broker', () => {
     const table: readonly (readonly [what: string, yaml: string | Buffer, expected: Expected])[] = [

@@ -4,11 +4,11 @@
  * Runs on: the test process; the command and its broker as processes of their own.
  */
 import { expect } from 'chai'
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { SloReport } from '#src/tools/bench/slo/slo-report.js'
 import { runCli } from '../support/run-cli.js'
+import { temporaryFolder } from '../support/temporary-folder.js'
 import { elementsOf } from '../support/xml-check.js'
 
 const profile = `
@@ -28,8 +28,7 @@ loads:
 
 describe('bench slo with a broker of its own', () => {
   let folder = ''
-  before(() => (folder = mkdtempSync(join(tmpdir(), 'streambus-slo-'))))
-  after(() => rmSync(folder, { recursive: true, force: true }))
+  before(() => (folder = temporaryFolder()))
 
   it('tells a miss, and at Ctrl-C judges and writes what was measured before', async () => {
     const file = join(folder, 'slo.yaml')

@@ -4,13 +4,13 @@
  * Runs on: the test process, with a broker in it; a process for each bundle. Touches: dist/client, a temporary folder.
  */
 import { execFile } from 'node:child_process'
-import { copyFileSync, mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { copyFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { promisify } from 'node:util'
 import { expect } from 'chai'
 import { type Broker, startBroker } from '#src/broker/start-broker.js'
+import { temporaryFolder } from '../support/temporary-folder.js'
 
 const program = `
   import WebSocket from 'ws'
@@ -52,14 +52,11 @@ describe('the bundles for browsers', () => {
   let folder: string
 
   before(async () => {
-    folder = mkdtempSync(join(tmpdir(), 'streambus-bundle-'))
+    folder = temporaryFolder()
     broker = await startBroker({ temporary: true, port: 0, shards: 1, journalMemoryBytes: 4 << 20, pinShards: false })
   })
 
-  after(async () => {
-    await broker.close()
-    rmSync(folder, { recursive: true, force: true })
-  })
+  after(() => broker.close())
 
   async function outputWith(path: string, topic: string): Promise<string> {
     const args = ['--input-type=module', '-e', program, pathToFileURL(path).href, broker.url, topic]

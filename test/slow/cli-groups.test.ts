@@ -4,13 +4,12 @@
  * Runs on: the test process, with commands as processes of their own.
  */
 import { expect } from 'chai'
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { type Broker, startBroker } from '#src/broker/start-broker.js'
 import { type Client, connect, type ConsumedRecord } from '#src/client/index.js'
 import { type CliOptions, type CliResult, runCli } from '../support/run-cli.js'
+import { temporaryFolder } from '../support/temporary-folder.js'
 
 const small = { journalMemoryBytes: 8 << 20, volatileMemoryBytes: 2 << 20, shards: 1, pinShards: false } as const
 
@@ -22,7 +21,7 @@ describe('groups on the command line', function () {
   let count = 0
 
   before(async () => {
-    folder = mkdtempSync(join(tmpdir(), 'streambus-cli-groups-'))
+    folder = temporaryFolder()
     broker = await startBroker({ ...small, dataFolder: join(folder, 'data'), port: 0 })
     client = await connect({ server: `127.0.0.1:${broker.port}` })
   })
@@ -30,7 +29,6 @@ describe('groups on the command line', function () {
   after(async () => {
     await client.close()
     await broker.close()
-    rmSync(folder, { recursive: true, force: true })
   })
 
   function run(args: readonly string[], options: CliOptions = {}): Promise<CliResult> {

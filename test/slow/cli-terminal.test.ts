@@ -4,13 +4,13 @@
  * Runs on: the test process, with commands on terminals of their own and a broker in this process.
  */
 import { expect } from 'chai'
-import { chmodSync, existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { chmodSync, existsSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { type Broker, startBroker } from '#src/broker/start-broker.js'
 import { type Client, connect } from '#src/client/index.js'
 import { stretchedEnv } from '../support/patient-time.js'
 import { cliOnPty, endPtys, Pty, type PtyOptions, whyNoPty } from '../support/pty.js'
+import { temporaryFolder } from '../support/temporary-folder.js'
 import { root } from '../tidy/source-tree.js'
 
 const small = { journalMemoryBytes: 4 << 20, volatileMemoryBytes: 2 << 20, shards: 1, pinShards: false } as const
@@ -31,7 +31,7 @@ describe('command line on a terminal', function () {
       console.log(`      ${why}`)
       this.skip()
     }
-    folder = mkdtempSync(join(tmpdir(), 'streambus-cli-'))
+    folder = temporaryFolder()
     broker = await startBroker({ ...small, dataFolder: join(folder, 'data'), port: 0 })
     client = await connect({ server: `127.0.0.1:${broker.port}` })
   })
@@ -42,7 +42,6 @@ describe('command line on a terminal', function () {
     if (folder === undefined) return
     await client?.close()
     await broker?.close()
-    rmSync(folder, { recursive: true, force: true })
   })
 
   function open(args: readonly string[], options: PtyOptions = {}): Pty {

@@ -4,9 +4,8 @@
  */
 import { X509Certificate } from 'node:crypto'
 import { once } from 'node:events'
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import { mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect } from 'chai'
 import { type BrokerConfig, brokerConfigOf } from '#core/base/config/broker-config.js'
@@ -21,9 +20,10 @@ import { dryRunStart } from '#src/cli/doctor/start-dry-run.js'
 import type { ConnectOptions } from '#src/client/index.js'
 import { freePort } from '#src/tools/bench/free-port.js'
 import { runCli } from '../support/run-cli.js'
+import { temporaryFolder } from '../support/temporary-folder.js'
 
 describe('before a first start', () => {
-  const folder = mkdtempSync(join(tmpdir(), 'streambus-first-'))
+  const folder = temporaryFolder()
   const path = (name: string) => join(folder, name)
   const read = (name: string) => readFileSync(path(`certificates/${name}`), 'utf8')
   const cli = (line: string) => runCli(line.split(' '), { cwd: folder })
@@ -40,7 +40,6 @@ describe('before a first start', () => {
     expect(created.stdout, created.stderr).to.contain('tlsKeyFile: certificates/localhost.key')
     token = (await cli('token create --name admin --roles admin --add-to tokens.yaml')).stdout.trim()
   })
-  after(() => rmSync(folder, { recursive: true }))
 
   describe('certificate create', () => {
     it('signs each host with one authority, valid since yesterday, and hides the keys', () => {

@@ -2,8 +2,6 @@
  * Every name that Kafka takes for a group or a transactional id: over a restart, and in each of our tools.
  * Runs on: the test process, a broker in it, and the command line.
  */
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
 import { expect } from 'chai'
 import { zeroUuid } from '#core/wire/kafka/kafka-wire.js'
 import { aliasOf } from '#core/base/text/name-alias.js'
@@ -11,6 +9,7 @@ import { until } from '../support/cluster-fixture.js'
 import { type KafkaClient, readResponse, requestFrame } from '../support/kafka-client.js'
 import { batchOf, KafkaFixture } from '../support/kafka-fixture.js'
 import { runCli } from '../support/run-cli.js'
+import { temporaryFolder } from '../support/temporary-folder.js'
 
 const longest = `${'€'.repeat(10_922)}x`
 const withControls = 'a\nb\0\u001b[2J'
@@ -40,7 +39,7 @@ describe('names of groups', () => {
   const listed = async () => (await kafka.ask('ListGroups')).groups.map(({ groupId }) => groupId)
 
   before(async () => {
-    dataFolder = mkdtempSync(`${tmpdir()}/streambus-names-`)
+    dataFolder = temporaryFolder()
     await start()
     await kafka.createTopic('orders', 40)
     await kafka.produce('orders', batchOf(['a', 'b']))
@@ -49,10 +48,7 @@ describe('names of groups', () => {
     await start()
   })
 
-  after(async () => {
-    await fixture.broker.close()
-    rmSync(dataFolder, { recursive: true })
-  })
+  after(() => fixture.broker.close())
 
   it('keep their offsets over a restart', async () => {
     expect(await listed()).to.deep.equal(names)

@@ -3,8 +3,6 @@
  * Runs on: the test process, with brokers in it. Touches: temporary data folders.
  */
 import { rejects } from 'node:assert/strict'
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
 import { expect } from 'chai'
 import { errorNameOf } from '#core/base/errors/error-table.js'
 import type { BrokerOptions } from '#src/broker/start-broker.js'
@@ -13,11 +11,12 @@ import { until } from '../support/cluster-fixture.js'
 import { JsonSocket } from '../support/json-socket.js'
 import { batchOf, KafkaFixture, valuesOf } from '../support/kafka-fixture.js'
 import { largestLimit, largestValue, summariesIn, summaryOf } from '../support/large-records.js'
+import { temporaryFolder } from '../support/temporary-folder.js'
 
 const MiB = 1 << 20
 
 describe('large records', () => {
-  const dataFolder = mkdtempSync(`${tmpdir()}/streambus-large-`)
+  const dataFolder = temporaryFolder()
   let fixture: KafkaFixture
   let client: Client
   let server: string
@@ -38,7 +37,6 @@ describe('large records', () => {
   after(async () => {
     await client.close()
     await fixture.broker.close()
-    rmSync(dataFolder, { recursive: true })
   })
 
   it('are written and read by our client and by Kafka clients, and survive a crash', async () => {

@@ -4,10 +4,7 @@
  * Runs on: the test process with a broker in it. Touches: a temporary folder.
  */
 import { expect } from 'chai'
-import { mkdtempSync, rmSync } from 'node:fs'
 import { request } from 'node:http'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import { WebSocket } from 'ws'
 import { ByteReader } from '#core/base/bytes/byte-reader.js'
 import { brokerConfigRows } from '#core/base/config/broker-config.js'
@@ -20,6 +17,7 @@ import { connect } from '#src/client/index.js'
 import { type Answer, batchOf, codeOf, RawClient } from '../support/gateway-fixture.js'
 import { makeBatch } from '../support/log-fixture.js'
 import { runCli } from '../support/run-cli.js'
+import { temporaryFolder } from '../support/temporary-folder.js'
 import { until } from '../support/until.js'
 
 const small = { journalMemoryBytes: 4 << 20, volatileMemoryBytes: 2 << 20, shards: 1, pinShards: false } as const
@@ -35,7 +33,7 @@ describe('a key that needs no restart', function () {
   const log: Log = { ...silentLog, info: (text) => void said.push(text), setLevel: (next) => void (level = next) }
 
   before(async () => {
-    folder = mkdtempSync(join(tmpdir(), 'streambus-live-config-'))
+    folder = temporaryFolder()
     broker = await startBroker({ ...small, dataFolder: folder, port: 0, log })
     client = await connect({ server: `127.0.0.1:${broker.port}` })
     await client.admin().createTopic({ name: 't', partitions: 1 })
@@ -45,7 +43,6 @@ describe('a key that needs no restart', function () {
   after(async () => {
     await client.close()
     await broker.close()
-    rmSync(folder, { recursive: true, force: true })
   })
 
   const set = (changes: BrokerConfigChanges) => client.admin().alterBrokerConfig(changes)

@@ -2,14 +2,14 @@
  * `produce` for topics with a schema: refused lines, encoding, and the types of CSV's cells.
  * Runs on: the test process with a broker in it. Touches: a temporary folder.
  */
-import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readFileSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect } from 'chai'
 import { type Client, connect } from '#src/client/index.js'
 import { KafkaFixture } from '../support/kafka-fixture.js'
 import { runCli } from '../support/run-cli.js'
 import { BareRegistry } from '../support/schema-fixture.js'
+import { temporaryFolder } from '../support/temporary-folder.js'
 
 const big = '9007199254740993'
 const recordOf = (name: string, fields: Record<string, unknown>) => ({
@@ -26,14 +26,13 @@ describe('produce with a schema', () => {
   let topicCount = 0
 
   before(async () => {
-    folder = mkdtempSync(join(tmpdir(), 'streambus-produce-'))
+    folder = temporaryFolder()
     fixture = await KafkaFixture.start({ kafkaPort: -1 })
     client = await connect({ server: fixture.broker.url })
   })
   after(async () => {
     await client.close()
     await fixture.broker.close()
-    rmSync(folder, { recursive: true })
   })
 
   async function topicWith(schemaType: string, schema: unknown, partitions = 1, references?: object[]): Promise<void> {

@@ -3,9 +3,7 @@
  * Runs on: the test process, with a broker in it.
  */
 import { once } from 'node:events'
-import { mkdtempSync, rmSync } from 'node:fs'
 import { type IncomingMessage, request } from 'node:http'
-import { tmpdir } from 'node:os'
 import { text as textOf } from 'node:stream/consumers'
 import { expect } from 'chai'
 import { streamLimits } from '#core/base/config/stream-limits.js'
@@ -18,6 +16,7 @@ import { until } from '../support/cluster-fixture.js'
 import { frontEnds } from '../support/gateway-fixture.js'
 import { Random } from '../../bench/support/random.js'
 import { streamEvents } from '../support/stream-events.js'
+import { temporaryFolder } from '../support/temporary-folder.js'
 
 type Headers = Record<string, string>
 
@@ -59,16 +58,13 @@ for (const frontEnd of frontEnds) {
       until(`${count} readers`, async () => (await send('GET', '/metrics')).text.includes(`stream_readers ${count}\n`))
 
     before(async () => {
-      dataFolder = mkdtempSync(`${tmpdir()}/streambus-stream-routes-`)
+      dataFolder = temporaryFolder()
       const tokens = [{ name: 'app', roles: ['admin'], tokenHash: `sha256:${tokenHash}`, ticketKey }]
       const config = { dataFolder, port: 0, shards: 1, journalMemoryBytes: 32 << 20, logLevel: 'error' } as const
       broker = await startBroker({ ...config, frontEnd, tokenEntries: JSON.stringify(tokens) })
     })
 
-    after(async () => {
-      await broker.close()
-      rmSync(dataFolder, { recursive: true })
-    })
+    after(() => broker.close())
 
     it('creates the topic for the first streams, even with a ticket', async () => {
       const holder = await ticket({ may: ['create'] })

@@ -7,14 +7,8 @@ import { execFileSync } from 'node:child_process'
 import { expect } from 'chai'
 import { type Broker, startBroker } from '#src/broker/start-broker.js'
 import { type Client, connect, type StreamBusError } from '#src/client/index.js'
+import { errorOf } from '../support/failures.js'
 import { runCli } from '../support/run-cli.js'
-
-function failureOf(work: Promise<unknown>): Promise<StreamBusError> {
-  return work.then(
-    () => expect.fail('it succeeded'),
-    (error: StreamBusError) => error,
-  )
-}
 
 describe('the command line beside programs', () => {
   let broker: Broker
@@ -61,7 +55,7 @@ describe('the command line beside programs', () => {
           tx.write({ topic: 'clean', value: String(record.json()) }),
         )
     for (const offset of [0, 3]) {
-      const error = await failureOf(transform())
+      const error = await errorOf(transform())
       expect(error.message).to.include(`stopped at offset ${offset}`)
       await runSuggested(error)
     }
@@ -74,7 +68,7 @@ describe('the command line beside programs', () => {
     const warnings: StreamBusError[] = []
     const reading = { topic: 'jobs', name: 'the $one', untilEnd: true, onWarning: warnings.push.bind(warnings) }
     const run = (deadLetters?: string) => client.consumer(reading).run({ deadLetters, eachRecord: (one) => one.json() })
-    await runSuggested(await failureOf(run()))
+    await runSuggested(await errorOf(run()))
     await run('jobs.dead')
     expect(warnings.map(({ message }) => message.slice(0, 18))).to.deep.equal(['record 2 of jobs-0'])
     expect(await runSuggested(warnings[0]!)).to.include('JSON')

@@ -4,11 +4,9 @@
  */
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { setTimeout as delay } from 'node:timers/promises'
 import { expect } from 'chai'
-import type { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { Api } from '#core/wire/protocol/codecs.generated.js'
 import { silentLog } from '#src/broker/process/log-sink.js'
 import { type Broker, startBroker } from '#src/broker/start-broker.js'
@@ -22,17 +20,12 @@ import {
   type UnfinishedTransaction,
 } from '#src/client/index.js'
 import { until } from '../support/cluster-fixture.js'
+import { errorOf } from '../support/failures.js'
 import { HttpClient, valuesOf } from '../support/http-client.js'
 import { TcpProxy } from '../support/tcp-proxy.js'
+import { temporaryFolder } from '../support/temporary-folder.js'
 
 const upTo = (count: number): number[] => Array.from({ length: count }, (_, index) => index)
-
-function failureOf(work: Promise<unknown>): Promise<StreamBusError> {
-  return work.then(
-    () => expect.fail('it succeeded'),
-    (error: StreamBusError) => error,
-  )
-}
 
 /** Sends the records in a transaction that stays open until `commit` or `abort`. */
 async function begin(producer: Producer, records: readonly ProducerRecord[]) {
@@ -50,7 +43,7 @@ async function begin(producer: Producer, records: readonly ProducerRecord[]) {
     decide(isCommit)
     return ended
   }
-  return { commit: () => end(true), abort: () => failureOf(end(false)) }
+  return { commit: () => end(true), abort: () => errorOf(end(false)) }
 }
 
 describe('transactions', () => {
@@ -76,14 +69,13 @@ describe('transactions', () => {
   }
 
   before(() => {
-    dataFolder = mkdtempSync(`${tmpdir()}/streambus-transactions-`)
+    dataFolder = temporaryFolder()
     return start()
   })
 
   after(async () => {
     await client.close({ timeoutMs: 1 }).catch(() => undefined)
     await broker.close()
-    rmSync(dataFolder, { recursive: true, force: true })
   })
 
   const untilLogged = (text: string) => until(`the log says ${text}`, () => notes.some((line) => line.includes(text)))
@@ -152,7 +144,7 @@ describe('transactions', () => {
       { topic: 'strict', value: 'x'.repeat(2000) },
       { topic: 'missing', value: '' },
     ]) {
-      const error = await failureOf(
+      const error = await errorOf(
         producer.transaction(async (tx) => {
           await tx.send({ topic: 'strict', value: 'half' })
           await tx.send(bad).catch(() => undefined)
@@ -169,8 +161,8 @@ describe('transactions', () => {
     const old = producerOf('only')
     const open = await begin(old, [{ topic: 'fenced', value: 'old' }])
     await commit(producerOf('only'), { topic: 'fenced', value: 'new' })
-    expect((await failureOf(open.commit())).message).to.include('another producer has taken over')
-    await failureOf(commit(old, { topic: 'fenced', value: 'zombie' }))
+    expect((await errorOf(open.commit())).message).to.include('another producer has taken over')
+    await errorOf(commit(old, { topic: 'fenced', value: 'zombie' }))
     expect(await read('fenced')).to.deep.equal(['new'])
     await untilLogged('aborted the transaction of "only", because a new producer')
   })
@@ -178,7 +170,7 @@ describe('transactions', () => {
   it('aborts at the timeout, and the producer goes on', async () => {
     await create('slow')
     const producer = producerOf('slow', { transactionTimeoutMs: 1000 })
-    const error = await failureOf(
+    const error = await errorOf(
       producer.transaction(async (tx) => {
         await tx.send({ topic: 'slow', value: 'late' })
         await new Promise(() => {})
@@ -218,9 +210,9 @@ describe('transactions', () => {
       const producer = distant.producer({ transactionalId: 'unanswered', deliveryTimeoutMs: 4000 })
       const open = await begin(producer, [{ topic: 'unanswered', value: 'once' }])
       proxy.freeze()
-      expect((await failureOf(open.commit())).name).to.equal('TRANSACTION_OUTCOME_UNKNOWN')
+      expect((await errorOf(open.commit())).name).to.equal('TRANSACTION_OUTCOME_UNKNOWN')
       proxy.thaw()
-      const again = await failureOf(commit(producer, { topic: 'unanswered', value: 'twice' }))
+      const again = await errorOf(commit(producer, { topic: 'unanswered', value: 'twice' }))
       expect(again.name).to.equal('TRANSACTION_OUTCOME_UNKNOWN')
       await until('the commit arrives', async () => (await read('unanswered')).length > 0)
       expect(await read('unanswered')).to.deep.equal(['once'])
@@ -234,7 +226,7 @@ describe('transactions', () => {
   it('refuses what could not be kept, or is a mistake', async () => {
     await create('unsynced', 1, { flush: 'os' })
     const record = { topic: 'unsynced', value: '' }
-    const messageOf = async (work: Promise<unknown>) => (await failureOf(work)).message
+    const messageOf = async (work: Promise<unknown>) => (await errorOf(work)).message
     expect(await messageOf(commit(producerOf('mistakes'), record))).to.include('a topic with flush=commit')
     expect(await messageOf(producerOf('mistakes').send(record))).to.include('has a transactionalId')
     expect(await messageOf(commit(client.producer(), record))).to.include('no transactionalId')
@@ -259,9 +251,9 @@ describe('transactions', () => {
     ])
     await client.admin().abortTransaction(found)
     expect(await read('stuck')).to.deep.equal(['waits'])
-    expect((await failureOf(open.commit())).message).to.include('anonymous asked for that')
+    expect((await errorOf(open.commit())).message).to.include('anonymous asked for that')
     await commit(producer, { topic: 'stuck', value: 'again' })
-    expect((await failureOf(client.admin().abortTransaction(found))).name).to.equal('INVALID_TXN_STATE')
+    expect((await errorOf(client.admin().abortTransaction(found))).name).to.equal('INVALID_TXN_STATE')
   })
 
   it('transforms each record exactly once, though runs fail, are aborted and overlap', async () => {
@@ -284,7 +276,7 @@ describe('transactions', () => {
           return count < 2000 && admin.abortTransaction(own!)
         },
       )
-    expect((await failureOf(run('copy-a'))).message).to.match(/^in-\d has stopped at offset \d+: .*on purpose$/)
+    expect((await errorOf(run('copy-a'))).message).to.match(/^in-\d has stopped at offset \d+: .*on purpose$/)
     await Promise.all([run('copy-a'), run('copy-b')])
     expect((await read('out')).sort()).to.deep.equal(values.sort())
     expect((await admin.describeGroup('copy')).lagRecords).to.equal(0)
@@ -296,7 +288,7 @@ describe('transactions', () => {
     const warnings: string[] = []
     const reading = { topic: 'bad', group: 'bad', onWarning: ({ message }: Error) => warnings.push(message) }
     const producer = producerOf('bad', { transactionTimeoutMs: 1000 })
-    const { message, remedy } = await failureOf(
+    const { message, remedy } = await errorOf(
       producer.transform(client.consumer(reading), (record, tx) => {
         if (warnings.length === 0) return delay(1100)
         return tx.write({ topic: 'never', key: record.text() === 'bad' ? (42 as never) : 'key', value: '' })
@@ -306,7 +298,7 @@ describe('transactions', () => {
     expect(message).to.match(/^bad-0 has stopped at offset 1: .*key/)
     expect(remedy).to.include('reset-offsets bad --topic bad --partition 0 --to 2')
     const nested = producer.transform(client.consumer(reading), () => commit(producer, { topic: 'never', value: '' }))
-    expect((await failureOf(nested)).message).to.include('busy with transform()')
+    expect((await errorOf(nested)).message).to.include('busy with transform()')
     // Only the output of the record before the bad one.
     expect(await read('never')).to.deep.equal([''])
   })
@@ -322,7 +314,7 @@ describe('transactions', () => {
         void consumer[stop]()
         throw new Error('on purpose')
       })
-      const { message, remedy } = await failureOf(transforming)
+      const { message, remedy } = await errorOf(transforming)
       expect(message).to.include('has stopped at offset 1')
       expect(remedy).to.include('all unfinished ones from offset 0')
     })
@@ -365,7 +357,7 @@ describe('transactions', () => {
     await create('nested')
     const producer = producerOf('nested', { transactionTimeoutMs: 200 })
     const outer = producer.transaction(() => commit(producer, { topic: 'nested', value: 'inner' }))
-    expect((await failureOf(outer)).remedy).to.include("can't be nested")
+    expect((await errorOf(outer)).remedy).to.include("can't be nested")
     await producer.close()
     expect(await read('nested')).to.deep.equal([])
   })
@@ -374,7 +366,7 @@ describe('transactions', () => {
     await create('taken')
     const open = await begin(producerOf('taken'), [{ topic: 'taken', value: 'old' }])
     await producerOf('taken').transaction(() => undefined)
-    expect((await failureOf(open.commit())).name).to.equal('PRODUCER_FENCED')
+    expect((await errorOf(open.commit())).name).to.equal('PRODUCER_FENCED')
   })
 
   it('commits the work in progress of a transform at SIGTERM', async () => {
@@ -450,7 +442,7 @@ describe('transactions', () => {
     // One of the two stops writes a snapshot, after which a start no longer writes the index again.
     await restart('close')
     await restart('close', () => writeFileSync(pathsOf(/\.aborted$/)[0]!, 'damage'))
-    expect((await failureOf(read('damaged'))).name).to.equal('SEGMENT_DAMAGED')
+    expect((await errorOf(read('damaged'))).name).to.equal('SEGMENT_DAMAGED')
     expect(errors.join()).to.include("delete the partition's .aborted and .snapshot files")
     await restart('close', () => pathsOf(/\.(aborted|snapshot)$/).forEach((path) => rmSync(path)))
     expect((await read('damaged')).map(({ length }) => length)).to.deep.equal([500_000, 500_000, 500_000])

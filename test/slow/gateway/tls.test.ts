@@ -3,8 +3,7 @@
  * certificates.
  * Runs on: the test process, over fake shards.
  */
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { connect, type ConnectionOptions } from 'node:tls'
 import { expect } from 'chai'
@@ -23,17 +22,17 @@ import {
   GatewayFixture,
   type RawClient,
 } from '../../support/gateway-fixture.js'
+import { temporaryFolder } from '../../support/temporary-folder.js'
 
 let folder: string
 let ca: Authority
 let foreignCa: Authority
 
 before(async () => {
-  folder = mkdtempSync(join(tmpdir(), 'streambus-tls-'))
+  folder = temporaryFolder()
   ca = await Authority.make()
   foreignCa = await Authority.make('CN=Foreign authority')
 })
-after(() => rmSync(folder, { recursive: true, force: true }))
 
 /** For a subject of that name, at localhost. */
 function issue(

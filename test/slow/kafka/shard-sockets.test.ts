@@ -2,8 +2,7 @@
  * A connection that a shard reads keeps its order, its limits and its rights.
  * Runs on: the test process.
  */
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { writeFileSync } from 'node:fs'
 import { setTimeout as delay } from 'node:timers/promises'
 import { pathToFileURL } from 'node:url'
 import { Worker } from 'node:worker_threads'
@@ -17,6 +16,7 @@ import { addAcls, loggedIn, quotaEntry, rootToken, withRoot } from '../../suppor
 import { byName, framed, type KafkaClient, produceRequest, requestFrame } from '../../support/kafka-client.js'
 import { batchOf, KafkaFixture, valuesOf } from '../../support/kafka-fixture.js'
 import { burst, hasLoans, lentSockets, moveToShard, onShards } from '../../support/kafka-lane.js'
+import { temporaryFolder } from '../../support/temporary-folder.js'
 import { until } from '../../support/until.js'
 
 /** The real shard, which stops between two turns while the test wants it to: 1 asks for that, and 2 confirms it. */
@@ -46,7 +46,7 @@ describe("a Kafka producer's socket on a shard", () => {
   const connect = () => loggedIn(fixture.broker.kafkaAddress, 'app', token)
 
   before(async () => {
-    folder = mkdtempSync(`${tmpdir()}/streambus-loans-`)
+    folder = temporaryFolder()
     writeTokens(app)
     const startWorker = (name, options) => {
       if (name === 'shard') {
@@ -74,10 +74,7 @@ describe("a Kafka producer's socket on a shard", () => {
     root.close()
     expect(fixture.logs.filter((line) => line.includes('report this bug'))).to.deep.equal([])
   })
-  after(async () => {
-    await fixture.broker.close()
-    rmSync(folder, { recursive: true })
-  })
+  after(() => fixture.broker.close())
 
   it('answers other requests in their order, and moves again', async () => {
     const [first, described, second] = await Promise.all([send(), client.describe(topic), send()])

@@ -2,8 +2,7 @@
  * A produce socket gives a client nothing that its connection wouldn't.
  * Runs on: the test process.
  */
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { writeFileSync } from 'node:fs'
 import { expect } from 'chai'
 import { createToken } from '#src/broker/gateway/token-hashing.js'
 import { connect } from '#src/client/index.js'
@@ -19,6 +18,7 @@ import {
   socketBatches,
   withOffer,
 } from '../../support/produce-sockets.js'
+import { temporaryFolder } from '../../support/temporary-folder.js'
 import { until } from '../../support/until.js'
 
 describe('the terms of a produce socket', () => {
@@ -49,7 +49,7 @@ describe('the terms of a produce socket', () => {
   }
 
   before(async () => {
-    folder = mkdtempSync(`${tmpdir()}/streambus-produce-sockets-`)
+    folder = temporaryFolder()
     writeTokens(app)
     const sizes = { shards: 2, journalMemoryBytes: 16 << 20, maxSocketsPerShard: 1 }
     fixture = await KafkaFixture.start({ ...sizes, tokensFile: `${folder}/tokens` })
@@ -71,7 +71,6 @@ describe('the terms of a produce socket', () => {
   after(async () => {
     root.close()
     await fixture.broker.close()
-    rmSync(folder, { recursive: true })
   })
 
   const changes: [what: string, reason: string, change: () => Promise<unknown>][] = [

@@ -2,10 +2,10 @@
  * Declarations of several files rolled up into one: what users see of a package, and what they do not.
  * Runs on: the test process. Touches: a temporary folder.
  */
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect } from 'chai'
+import { temporaryFolder } from '../../support/temporary-folder.js'
 import { root } from '../../tidy/source-tree.js'
 
 interface Rolled {
@@ -59,7 +59,7 @@ export const table = { one: 1, two: 'b' } as const
 }
 
 describe('rolled-up declarations', () => {
-  const folder = mkdtempSync(join(tmpdir(), 'streambus-declarations-'))
+  const folder = temporaryFolder()
   let tool: Tool
   let emitted: unknown
 
@@ -71,8 +71,6 @@ describe('rolled-up declarations', () => {
     }
     emitted = tool.emitDeclarations(['index.ts', 'leaky.ts'], folder, join(folder, 'out'))
   })
-
-  after(() => rmSync(folder, { recursive: true, force: true }))
 
   it('hold what is exported, under the name that it is exported by, with its comment', () => {
     const { text, forgotten, imported } = tool.rollUp('index.ts', emitted)

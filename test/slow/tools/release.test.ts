@@ -2,12 +2,12 @@
  * What keeps a version from being released, and what a release says of itself.
  * Runs on: the test process. Touches: a temporary folder; reads the working tree.
  */
-import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { cpSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect } from 'chai'
 import { parse } from 'yaml'
 import { releaseVersion } from '#core/version.js'
+import { temporaryFolder } from '../../support/temporary-folder.js'
 import { readText, root } from '../../tidy/source-tree.js'
 
 interface VersionsTool {
@@ -26,7 +26,7 @@ interface Bill {
 }
 
 describe('a release', () => {
-  const folder = mkdtempSync(join(tmpdir(), 'streambus-release-'))
+  const folder = temporaryFolder()
   let tool: VersionsTool
 
   before(async () => {
@@ -35,8 +35,6 @@ describe('a release', () => {
     for (const file of files) cpSync(join(root, file), join(folder, file))
     writeFileSync(join(folder, 'CHANGELOG.md'), `# Changelog\n\n## ${releaseVersion} - 2026-11-24\n\n- News.\n`)
   })
-
-  after(() => rmSync(folder, { recursive: true, force: true }))
 
   it('needs one version in all files and an entry in the changelog', () => {
     expect(Object.values(tool.versionsIn(root))).to.deep.equal(Array(18).fill(releaseVersion))

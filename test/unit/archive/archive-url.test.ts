@@ -2,8 +2,7 @@
  * The archive's settings: the forms of its URL, how the settings must fit together, and the key file.
  * Runs on: the test process. Touches: a temporary folder.
  */
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect } from 'chai'
 import { type BucketLocation, bucketUrlOf, parseArchiveUrl } from '#core/archive/archive-url.js'
@@ -14,6 +13,7 @@ import { readArchiveKey } from '#src/broker/security/archive-key.js'
 import { addressOf } from '#workers/archive/stores/s3-address.js'
 import { savedForms } from '../../support/saved-text.js'
 import { failureOf } from '../../support/store-contract.js'
+import { temporaryFolder } from '../../support/temporary-folder.js'
 
 const parse = (text: string) => parseArchiveUrl(text, 'archiveUrl')
 
@@ -101,9 +101,8 @@ describe('parseArchiveUrl', () => {
 })
 
 describe("the archive's settings", () => {
-  const folder = mkdtempSync(join(tmpdir(), 'streambus-archive-settings-'))
+  const folder = temporaryFolder()
   const file = join(folder, 'file')
-  after(() => rmSync(folder, { recursive: true }))
 
   it("refuses settings that don't fit together", () => {
     const read = (options: object) => () => readOptions({ dataFolder: 'data', ...options })

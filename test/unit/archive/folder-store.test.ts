@@ -7,25 +7,23 @@ import {
   existsSync,
   linkSync,
   mkdirSync,
-  mkdtempSync,
   readdirSync,
   rmSync,
   statSync,
   utimesSync,
   writeFileSync,
 } from 'node:fs'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect } from 'chai'
 import { FileGate } from '#workers/archive/stores/file-gate.js'
 import { folderError } from '#workers/archive/stores/folder-store.js'
 import { openStore } from '#workers/archive/stores/open-store.js'
 import { failureOf, keysOf, storeContract, textOf } from '../../support/store-contract.js'
+import { temporaryFolder } from '../../support/temporary-folder.js'
 import { until } from '../../support/until.js'
 
 describe('a store in a folder', () => {
-  const root = mkdtempSync(join(tmpdir(), 'streambus-store-'))
-  after(() => rmSync(root, { recursive: true }))
+  const root = temporaryFolder()
   const open = (name: string, setting = 'archiveUrl') => openStore(join(root, name), setting)
   const abc = [Buffer.from('abc')]
 

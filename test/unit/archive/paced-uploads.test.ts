@@ -2,8 +2,7 @@
  * An upload reads each byte once, and only a backlog pays for it.
  * Runs on: the test process.
  */
-import { mkdtempSync, rmSync, statSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { statSync } from 'node:fs'
 import { expect } from 'chai'
 import { emptyEntry } from '#core/archive/catalog.js'
 import { topicConfigOf } from '#core/base/config/topic-config.js'
@@ -11,11 +10,11 @@ import { RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'
 import { Objects } from '#workers/archive/objects.js'
 import { PartitionUpload } from '#workers/archive/partition-upload.js'
 import { openStore } from '#workers/archive/stores/open-store.js'
+import { temporaryFolder } from '../../support/temporary-folder.js'
 
 describe('the upload of a large gain', () => {
   let folder: string
-  beforeEach(() => (folder = mkdtempSync(`${tmpdir()}/paced-`)))
-  afterEach(() => rmSync(folder, { recursive: true }))
+  beforeEach(() => (folder = temporaryFolder()))
 
   for (const isBacklog of [true, false]) {
     it(`reads each batch once, and ${isBacklog ? 'paces a backlog' : 'never pauses for new records'}`, async () => {

@@ -2,17 +2,16 @@
  * clusterSecretFile as people save it.
  * Runs on: the test process. Touches: a temporary file.
  */
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { writeFileSync } from 'node:fs'
 import { expect } from 'chai'
 import { brokerConfigOf } from '#core/base/config/broker-config.js'
 import { clusterSecretsOf } from '#src/broker/security/cluster-secrets.js'
 import { savedForms } from '../../support/saved-text.js'
+import { temporaryFolder } from '../../support/temporary-folder.js'
 
 describe('clusterSecretFile', () => {
-  const folder = mkdtempSync(`${tmpdir()}/streambus-secret-`)
+  const folder = temporaryFolder()
   const [one, two] = ['a1'.repeat(16), 'b2'.repeat(16)]
-  after(() => rmSync(folder, { recursive: true }))
 
   function read(content: string | Buffer, others = {}): string[] {
     writeFileSync(`${folder}/secret`, content)

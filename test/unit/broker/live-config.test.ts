@@ -2,18 +2,17 @@
  * What may change while a broker runs: all keys or none, what needs a restart is refused, a reload keeps what was set.
  * Runs on: the test process. Touches: a temporary file.
  */
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect } from 'chai'
 import { LiveConfig } from '#src/broker/config/live-config.js'
 import { readConfig } from '#src/broker/config/load-config.js'
 import type { Log } from '#src/broker/process/log-sink.js'
+import { temporaryFolder } from '../../support/temporary-folder.js'
 
 describe('LiveConfig', () => {
-  const folder = mkdtempSync(join(tmpdir(), 'streambus-live-'))
+  const folder = temporaryFolder()
   const file = join(folder, 'broker.yaml')
-  after(() => rmSync(folder, { recursive: true }))
 
   let lines: string[] = []
   let level = ''

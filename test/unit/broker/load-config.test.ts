@@ -2,8 +2,7 @@
  * Configuration from file, environment and overrides; every wrong value is named with its place and what was expected.
  * Runs on: the test process, on real files.
  */
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect } from 'chai'
 import { brokerConfigOf, brokerConfigRows } from '#core/base/config/broker-config.js'
@@ -11,11 +10,11 @@ import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { ConfigError } from '#src/broker/config/config-problems.js'
 import { environmentNameOf } from '#src/broker/config/config-variables.js'
 import { loadConfig, readConfig } from '#src/broker/config/load-config.js'
+import { temporaryFolder } from '../../support/temporary-folder.js'
 
 describe('loadConfig', () => {
-  const folder = mkdtempSync(join(tmpdir(), 'streambus-config-'))
+  const folder = temporaryFolder()
   const file = join(folder, 'broker.yaml')
-  after(() => rmSync(folder, { recursive: true }))
 
   function problems(yaml: string, environment: Record<string, string> = {}, overrides = {}): string {
     writeFileSync(file, yaml)

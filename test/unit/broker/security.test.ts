@@ -9,7 +9,6 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect } from 'chai'
 import { type BrokerConfig, brokerConfigOf } from '#core/base/config/broker-config.js'
-import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { FileWatch, signatureOf } from '#src/broker/config/file-watch.js'
 import type { Log } from '#src/broker/process/log-sink.js'
 import { Security } from '#src/broker/security/security.js'
@@ -18,6 +17,7 @@ import type { TokenTable } from '#core/frontend/auth/token-table.js'
 import { createToken } from '#src/broker/gateway/token-hashing.js'
 import type { TlsMaterial } from '#src/broker/gateway/transport.js'
 import { Authority, type Certificate } from '../../support/certificates.js'
+import { failureOf } from '../../support/failures.js'
 import { until } from '../../support/until.js'
 
 const dayMs = 86_400_000
@@ -48,15 +48,6 @@ function tlsConfig(cert: string, key: string, clientCa?: string) {
     tlsKeyFile: write('tls.key', key),
     tlsClientCaFile: clientCa === undefined ? '' : write('ca.crt', clientCa),
   }
-}
-
-async function failureOf(promise: Promise<unknown>): Promise<StreamBusError> {
-  const error: unknown = await promise.then(
-    () => new Error('nothing failed'),
-    (thrown: unknown) => thrown,
-  )
-  if (StreamBusError.is(error)) return error
-  throw error
 }
 
 describe('certificate files', () => {

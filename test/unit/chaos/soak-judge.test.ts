@@ -3,12 +3,12 @@
  * Runs on: the test process; the look at open files on Linux alone. Touches: a temporary folder, /proc.
  */
 import { expect } from 'chai'
-import { closeSync, mkdtempSync, openSync, renameSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { closeSync, openSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { maxOpenSegments } from '#workers/read/segment-reader.js'
 import { isSegmentRead, judgeFlat, RemovedFiles, type Sample } from '../../chaos/soak-judge.js'
 import { type OpenFile, openFilesOf } from '../../support/open-files.js'
+import { temporaryFolder } from '../../support/temporary-folder.js'
 
 const flat: Sample = { residentMiB: 300, openFiles: 80, segmentsRead: 0, threads: 16, p99Ms: 5 }
 
@@ -47,12 +47,10 @@ describe('the files of a soak', () => {
   let path: string
 
   beforeEach(() => {
-    folder = mkdtempSync(join(tmpdir(), 'streambus-files-'))
+    folder = temporaryFolder()
     path = join(folder, '00000000000000000000.log')
     writeFileSync(path, 'x')
   })
-
-  afterEach(() => rmSync(folder, { recursive: true }))
 
   const found = (): OpenFile[] => openFilesOf((open) => open.startsWith(folder))
 

@@ -3,18 +3,17 @@
  * Runs on: the test process. Touches: a temporary folder.
  */
 import { expect } from 'chai'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { writeFileSync } from 'node:fs'
 import { checkListener } from '#src/broker/config/listener-rule.js'
 import { loadConfig } from '#src/broker/config/load-config.js'
 import { readSettingsFile } from '#src/cli/settings-file.js'
 import { conversionYaml } from '#src/tools/convert/conversion-yaml.js'
 import { convertProperties } from '#src/tools/convert/convert.js'
+import { temporaryFolder } from '../../support/temporary-folder.js'
 
 describe('config convert', () => {
   let folder: string
-  before(() => (folder = mkdtempSync(`${tmpdir()}/streambus-convert-`)))
-  after(() => rmSync(folder, { recursive: true }))
+  before(() => (folder = temporaryFolder()))
 
   /** Goes through a file as Windows saves it, and through the broker's own reader. */
   function convert(...lines: string[]) {

@@ -2,17 +2,16 @@
  * `config check`, `explain` and `print` as people run them: through pipes, as processes of their own.
  * Runs on: the test process. Touches: a temporary folder.
  */
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect } from 'chai'
 import { brokerConfigOf, brokerConfigRows } from '#core/base/config/broker-config.js'
 import { loadConfig } from '#src/broker/config/load-config.js'
 import { runCli } from '../../support/run-cli.js'
+import { temporaryFolder } from '../../support/temporary-folder.js'
 
 describe('config', () => {
-  const folder = mkdtempSync(join(tmpdir(), 'streambus-config-cli-'))
-  after(() => rmSync(folder, { recursive: true }))
+  const folder = temporaryFolder()
 
   const run = (args: readonly string[], env: Record<string, string> = {}) =>
     runCli(['config', ...args], { env, cwd: folder })

@@ -2,8 +2,7 @@
  * Files of settings as Windows and editors save them.
  * Runs on: the test process. Touches: a temporary folder.
  */
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect } from 'chai'
 import { settingsText } from '#core/base/text/text-reader.js'
@@ -14,12 +13,12 @@ import { givenToken } from '#src/cli/target.js'
 import { accessOf } from '#src/tools/migrate/kafka/client-config.js'
 import { runCli } from '../../support/run-cli.js'
 import { savedForms, utf16 } from '../../support/saved-text.js'
+import { temporaryFolder } from '../../support/temporary-folder.js'
 
 describe('files of settings', () => {
-  const folder = mkdtempSync(join(tmpdir(), 'streambus-saved-'))
+  const folder = temporaryFolder()
   const file = join(folder, 'streambus', 'contexts.json')
   before(() => mkdirSync(join(folder, 'streambus')))
-  after(() => rmSync(folder, { recursive: true }))
 
   function inEachForm(text: string, read: () => unknown, expected: unknown): void {
     for (const [name, bytes] of [...savedForms(text), ['CR', text.replaceAll('\n', '\r')] as const]) {

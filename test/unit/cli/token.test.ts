@@ -3,8 +3,7 @@
  * Runs on: the test process. Touches: a temporary folder.
  */
 import { createHash } from 'node:crypto'
-import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect } from 'chai'
 import { parseTokens } from '#src/broker/security/tokens-file.js'
@@ -13,11 +12,11 @@ import { createTokenEntry, type TokenOptions } from '#src/cli/commands/token.js'
 import { ticketKeyOf } from '#src/client/sign-ticket.js'
 import { scramKeysOf } from '#src/broker/gateway/token-hashing.js'
 import { runCli } from '../../support/run-cli.js'
+import { temporaryFolder } from '../../support/temporary-folder.js'
 
 describe('token', () => {
-  const folder = mkdtempSync(join(tmpdir(), 'streambus-token-cli-'))
+  const folder = temporaryFolder()
   const file = join(folder, 'tokens.yaml')
-  after(() => rmSync(folder, { recursive: true }))
   afterEach(() => rmSync(file, { force: true }))
 
   const create = (...args: string[]) => runCli(['token', 'create', ...args])

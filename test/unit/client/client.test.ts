@@ -20,21 +20,12 @@ import {
 import { freePort } from '#src/tools/bench/free-port.js'
 import { connectOn } from '#src/client/client.js'
 import { nodePlatform } from '#src/client/platform/node-platform.js'
+import { failureOf } from '../../support/failures.js'
 import { FakeBroker, type Fault } from '../../support/fake-broker.js'
 import { withStoppedClock } from '../../support/stopped-clock.js'
 import { Random, seedOfRun } from '../../../bench/support/random.js'
 
 const thisFile = 'test/unit/client/client.test.ts'
-
-async function failureOf(promise: Promise<unknown>): Promise<StreamBusError> {
-  try {
-    await promise
-  } catch (error) {
-    if (StreamBusError.is(error)) return error
-    throw error
-  }
-  throw new Error('nothing failed')
-}
 
 async function readAll(consumer: Consumer, maxRecords = Number.POSITIVE_INFINITY): Promise<ConsumedRecord[]> {
   const records: ConsumedRecord[] = []

@@ -15,16 +15,8 @@ import {
   type Consumer,
   type ConsumerOptions,
 } from '#src/client/index.js'
+import { errorOf } from '../../support/failures.js'
 import { FakeBroker } from '../../support/fake-broker.js'
-
-async function failureOf(promise: Promise<unknown>): Promise<Error> {
-  try {
-    await promise
-  } catch (error) {
-    return error as Error
-  }
-  throw new Error('nothing failed')
-}
 
 const numbersTo = (count: number) => Array.from({ length: count }, (_, index) => index)
 
@@ -144,7 +136,7 @@ describe('consumer', () => {
       await fill(1, 50)
       const consumer = client.consumer({ topic: 't' })
       for await (const _ of consumer.records()) break
-      expect((await failureOf(consumer.seek(0, 0))).message).to.include('has ended')
+      expect((await errorOf(consumer.seek(0, 0))).message).to.include('has ended')
     })
   })
 
@@ -198,7 +190,7 @@ describe('consumer', () => {
           done[partition] = offset + 1
         },
       })
-      expect(await failureOf(running)).to.equal(error)
+      expect(await errorOf(running)).to.equal(error)
       expect(done[1]).to.equal(17)
       expect(consumer.positions()).to.deep.equal({ 0: done[0], 1: 17, 2: done[2] })
     })
@@ -241,14 +233,14 @@ describe('consumer', () => {
       broker.addTopic('t')
       const consumer = client.consumer({ topic: 't' })
       const eachRecord = () => {}
-      expect((await failureOf(consumer.run({}))).message).to.include('one of eachRecord and eachBatch')
-      expect((await failureOf(consumer.run({ eachRecord, eachBatch: eachRecord }))).message).to.include('one of')
+      expect((await errorOf(consumer.run({}))).message).to.include('one of eachRecord and eachBatch')
+      expect((await errorOf(consumer.run({ eachRecord, eachBatch: eachRecord }))).message).to.include('one of')
       const wrong = consumer.run({ eachRecord, concurrency: 0 })
-      expect((await failureOf(wrong)).message).to.include('concurrency is 0')
+      expect((await errorOf(wrong)).message).to.include('concurrency is 0')
       const unknown = consumer.run({ eachRecord, partitionConcurrency: 2 } as never)
-      expect((await failureOf(unknown)).message).to.include('partitionConcurrency')
+      expect((await errorOf(unknown)).message).to.include('partitionConcurrency')
       const running = consumer.run({ eachRecord })
-      expect((await failureOf(consumer.run({ eachRecord }))).message).to.include('before')
+      expect((await errorOf(consumer.run({ eachRecord }))).message).to.include('before')
       await consumer.close()
       await running
     })
@@ -289,7 +281,7 @@ describe('consumer', () => {
       it(`points to what failed: ${name}`, async () => {
         await fill(1, 40, 5000)
         const consumer = consumerOf({ from: 7 })
-        expect((await failureOf(read(consumer, () => Promise.reject(new Error('no'))))).message).to.equal('no')
+        expect((await errorOf(read(consumer, () => Promise.reject(new Error('no'))))).message).to.equal('no')
         expect(consumer.positions()).to.deep.equal({ 0: 7 })
       })
     }
@@ -303,7 +295,7 @@ describe('consumer', () => {
         eachRecord: async ({ offset }) => {
           seen.push(offset)
           if (offset !== 4) return
-          expect((await failureOf(consumer.seek(0, '-1h'))).message).to.include('not now')
+          expect((await errorOf(consumer.seek(0, '-1h'))).message).to.include('not now')
           expect(consumer.positions()).to.deep.equal({ 0: 4 })
         },
       })
@@ -420,10 +412,10 @@ describe('consumer', () => {
       for await (const { offset } of consumer.records()) {
         seen.push(offset)
         if (offset !== 4) continue
-        expect((await failureOf(consumer.seek(0, -5))).message).to.include('an offset is -5')
-        expect((await failureOf(consumer.seek(7, 0))).message).to.include('partition 7')
+        expect((await errorOf(consumer.seek(0, -5))).message).to.include('an offset is -5')
+        expect((await errorOf(consumer.seek(7, 0))).message).to.include('partition 7')
         broker.plan = (api) => (api === Api.ListOffsets ? new StreamBusError('INVALID_REQUEST', 'not now') : 'answer')
-        expect((await failureOf(consumer.seek(0, '-1h'))).message).to.include('not now')
+        expect((await errorOf(consumer.seek(0, '-1h'))).message).to.include('not now')
       }
       expect(seen).to.deep.equal(numbersTo(10))
     })
@@ -474,7 +466,7 @@ describe('consumer', () => {
           if (offset === 3) abort.abort(new Error('enough'))
         }
       })()
-      expect((await failureOf(reading)).message).to.equal('enough')
+      expect((await errorOf(reading)).message).to.equal('enough')
       expect(seen).to.deep.equal([0, 1, 2, 3])
     })
 
@@ -485,12 +477,12 @@ describe('consumer', () => {
       for await (const _ of consumer.records());
       expect(await early.next()).to.deep.equal({ done: true, value: undefined })
       for (const second of [consumer.records(), consumer[Symbol.asyncIterator]()]) {
-        expect((await failureOf(second.next())).message).to.include('the consumer has ended')
+        expect((await errorOf(second.next())).message).to.include('the consumer has ended')
       }
-      expect((await failureOf(consumer.run({ eachRecord: () => {} }))).message).to.include('the consumer has ended')
+      expect((await errorOf(consumer.run({ eachRecord: () => {} }))).message).to.include('the consumer has ended')
       const ran = consumerOf()
       await ran.run({ eachRecord: () => {} })
-      expect((await failureOf(ran.records().next())).message).to.include('the consumer has ended')
+      expect((await errorOf(ran.records().next())).message).to.include('the consumer has ended')
       const closed = consumerOf()
       await closed.close()
       for await (const _ of closed) throw new Error('a batch of a closed consumer')
@@ -504,7 +496,7 @@ describe('consumer', () => {
         inside = consumer
         for await (const _ of consumer.records()) break
       }
-      expect((await failureOf(inside.seek(0, 0))).message).to.include('has ended')
+      expect((await errorOf(inside.seek(0, 0))).message).to.include('has ended')
     })
 
     it('of a batch that is damaged names it, and closes the consumer', async () => {
@@ -515,9 +507,9 @@ describe('consumer', () => {
       new RecordBatchView(batch!.bytes).view.setUint16(21, 1)
       new RecordBatchView(batch!.bytes).view.setUint32(17, crc32c(batch!.bytes, 21, batch!.bytes.length))
       const consumer = consumerOf()
-      const error = await failureOf(consumer.records().next())
+      const error = await errorOf(consumer.records().next())
       expect(error).to.have.property('name', 'CORRUPT_MESSAGE')
-      expect((await failureOf(consumer.seek(0, 0))).message).to.include('has ended')
+      expect((await errorOf(consumer.seek(0, 0))).message).to.include('has ended')
     })
   })
 

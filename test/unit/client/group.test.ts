@@ -16,17 +16,9 @@ import {
 } from '#src/client/index.js'
 import type { ConsumerFeed } from '#src/client/consumer-feed.js'
 import { redriven } from '#src/client/processing/dead-letters.js'
+import { errorOf } from '../../support/failures.js'
 import { FakeBroker } from '../../support/fake-broker.js'
 import { until } from '../../support/until.js'
-
-async function failureOf(promise: Promise<unknown>): Promise<StreamBusError> {
-  try {
-    await promise
-  } catch (error) {
-    return error as StreamBusError
-  }
-  throw new Error('nothing failed')
-}
 
 const placeOf = ({ topic, partition, offset }: ConsumedRecord) => `${topic}-${partition}/${offset}`
 const namesOf = (partitions: readonly TopicPartition[]) =>
@@ -194,9 +186,9 @@ describe('a group', () => {
       ]
       for (const [options, message] of wrong) {
         const running = member(options).run({ eachRecord: () => {} })
-        expect((await failureOf(running)).message).to.include(message)
+        expect((await errorOf(running)).message).to.include(message)
       }
-      expect((await failureOf(member({ topic: 'none' }).run({ eachRecord: () => {} }))).message).to.include('"none"')
+      expect((await errorOf(member({ topic: 'none' }).run({ eachRecord: () => {} }))).message).to.include('"none"')
     })
   })
 
@@ -252,9 +244,9 @@ describe('a group', () => {
       await until(() => (broker.requestCounts.get(Api.JoinGroup) ?? 0) > 0)
       await hasty.close()
       const told: Consumer = member({ onAssigned: () => told.close() })
-      expect(
-        await failureOf(told.run({ eachRecord: () => {} }).then(() => Promise.reject(new Error('ended')))),
-      ).to.be.an('error')
+      expect(await errorOf(told.run({ eachRecord: () => {} }).then(() => Promise.reject(new Error('ended'))))).to.be.an(
+        'error',
+      )
       // Else their partitions would be theirs until their sessions end.
       expect(await readAll()).to.have.length(2)
     })
@@ -358,7 +350,7 @@ describe('a group', () => {
       expect(warnings[0]!.remedy).to.include(`${command} --server ${broker.address}`)
       await consumer.close()
       await running
-      const stuck = failureOf(member({ untilEnd: true }).run({ retry: false, eachRecord: failing(2, seen) }))
+      const stuck = errorOf(member({ untilEnd: true }).run({ retry: false, eachRecord: failing(2, seen) }))
       expect((await stuck).message).to.include('stopped at offset 2')
       expect(await readAll()).to.deep.equal(['orders-0/2', 'orders-0/3', 'orders-0/4'])
     })
@@ -496,7 +488,7 @@ describe('a group', () => {
 
     it("in no loop with commit: 'taken', and says so", async () => {
       await fill('orders', 1, 1)
-      const failure = await failureOf(member({ commit: 'taken' }).records().next())
+      const failure = await errorOf(member({ commit: 'taken' }).records().next())
       expect(failure).to.include({ name: 'USAGE', message: "commit: 'taken' works only with run()" })
     })
 
@@ -519,7 +511,7 @@ describe('a group', () => {
       const options = { group: undefined, name: 'report' }
       expect(await readAll(options)).to.have.length(6)
       expect(await readAll(options)).to.deep.equal([])
-      const old = failureOf(member(options).run({ eachRecord: () => {} }))
+      const old = errorOf(member(options).run({ eachRecord: () => {} }))
       await until(() => (broker.requestCounts.get(Api.JoinGroup) ?? 0) === 3)
       const newest = member(options)
       const running = newest.run({ eachRecord: () => {} })

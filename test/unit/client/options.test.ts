@@ -5,19 +5,10 @@
  */
 import { inspect } from 'node:util'
 import { expect } from 'chai'
-import type { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { topicConfigRows } from '#core/base/config/topic-config.js'
 import { type Client, connect, json, type TopicConfigs } from '#src/client/index.js'
+import { errorOf } from '../../support/failures.js'
 import { FakeBroker } from '../../support/fake-broker.js'
-
-async function failureOf(call: () => unknown): Promise<StreamBusError> {
-  try {
-    await call()
-  } catch (error) {
-    return error as StreamBusError
-  }
-  throw new Error('nothing failed')
-}
 
 describe('options of the client', () => {
   let broker: FakeBroker
@@ -103,7 +94,7 @@ describe('options of the client', () => {
   ]
   for (const [wrong, remedy, call] of calls) {
     it(`are refused if unknown, with what to write instead: ${JSON.stringify(wrong)}`, async () => {
-      const error = await failureOf(call)
+      const error = await errorOf(call)
       expect(error.name).to.equal('USAGE')
       expect(error.message).to.include(Object.keys(wrong as object)[0])
       expect(error.remedy).to.include(remedy)
@@ -121,7 +112,7 @@ describe('options of the client', () => {
       () => producer.write(record),
       () => producer.sendBatch([{ topic: 't', value: 'before' }, record]),
     ]) {
-      expect((await failureOf(call)).message).to.include('a record has no option "delay"')
+      expect((await errorOf(call)).message).to.include('a record has no option "delay"')
     }
     expect(broker.values('t')).to.deep.equal(['good'])
   })
@@ -129,7 +120,7 @@ describe('options of the client', () => {
   it('of close leave the producer open, with its records', async () => {
     const producer = client.producer({ lingerMs: 60_000 })
     producer.write({ topic: 't', value: 'queued' })
-    expect((await failureOf(() => producer.close(anything({ timeoutMs: 1 })))).name).to.equal('USAGE')
+    expect((await errorOf(() => producer.close(anything({ timeoutMs: 1 })))).name).to.equal('USAGE')
     await producer.close()
     expect(broker.values('t')).to.deep.equal(['queued'])
   })
@@ -144,14 +135,14 @@ describe('options of the client', () => {
     await producer.sendBatch([record.copy(), anything(record.toJSON())])
     await typed.producer().send(decoded)
     await typed.producer().send(anything({ ...decoded, id: '0:0', value: 2 }))
-    expect((await failureOf(() => typed.encode(anything({ ...decoded, Key: 'a' })))).remedy).to.include('key?')
+    expect((await errorOf(() => typed.encode(anything({ ...decoded, Key: 'a' })))).remedy).to.include('key?')
     const spread = anything({ ...(record as object), topic: 't', value: 'without its key' })
-    expect((await failureOf(() => producer.send(spread))).remedy).to.include('lacks its key')
+    expect((await errorOf(() => producer.send(spread))).remedy).to.include('lacks its key')
     expect(broker.values('t')).to.deep.equal(['1', '1', '1', '1', '1', '2'])
   })
 
   it('are named briefly in an error', async () => {
-    const { message } = await failureOf(() => client.producer({ ['x'.repeat(1000)]: 1 }))
+    const { message } = await errorOf(() => client.producer({ ['x'.repeat(1000)]: 1 }))
     expect(message).to.have.length.below(200)
   })
 
@@ -160,8 +151,8 @@ describe('options of the client', () => {
   })
 
   it('must be an object', async () => {
-    expect((await failureOf(() => client.consumer(anything('t')))).remedy).to.include('topic')
-    expect((await failureOf(() => connect(anything(9400)))).message).to.include('9400')
+    expect((await errorOf(() => client.consumer(anything('t')))).remedy).to.include('topic')
+    expect((await errorOf(() => connect(anything(9400)))).message).to.include('9400')
   })
 
   it('of a topic have all names of its configuration, and take numbers', async () => {
@@ -206,7 +197,7 @@ describe('options of the client', () => {
     const admin = client.admin()
     const topic = { name: 'orders', ifNotExists: true }
     expect(await admin.createTopic(topic)).to.deep.equal(await admin.createTopic(topic))
-    expect((await failureOf(() => admin.createTopic({ name: 'orders' }))).name).to.equal('TOPIC_ALREADY_EXISTS')
+    expect((await errorOf(() => admin.createTopic({ name: 'orders' }))).name).to.equal('TOPIC_ALREADY_EXISTS')
     const both = [
       admin.createTopic({ name: 'race', ifNotExists: true }),
       admin.createTopic({ name: 'race', ifNotExists: true }),
@@ -264,7 +255,7 @@ describe('errors of the client', () => {
       },
     }
     for (const call of Object.values(calls)) {
-      expect((await failureOf(call)).stack, call.name).to.include(call.name)
+      expect((await errorOf(call)).stack, call.name).to.include(call.name)
     }
   })
 })

@@ -15,18 +15,9 @@ import {
   type DeliveryReport,
   type ProducerRecord,
 } from '#src/client/index.js'
+import { failureOf } from '../../support/failures.js'
 import { FakeBroker } from '../../support/fake-broker.js'
 import { withStoppedClock } from '../../support/stopped-clock.js'
-
-async function failureOf(promise: Promise<unknown>): Promise<StreamBusError> {
-  try {
-    await promise
-  } catch (error) {
-    if (StreamBusError.is(error)) return error
-    throw error
-  }
-  throw new Error('nothing failed')
-}
 
 const numbersTo = (count: number) => Array.from({ length: count }, (_, index) => index)
 

@@ -5,17 +5,9 @@
 import { expect } from 'chai'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { type Client, connect, type ConsumedRecord, type Producer } from '#src/client/index.js'
+import { errorOf } from '../../support/failures.js'
 import { FakeBroker } from '../../support/fake-broker.js'
 import { Random, seedOfRun } from '../../../bench/support/random.js'
-
-async function failureOf(promise: Promise<unknown>): Promise<StreamBusError> {
-  try {
-    await promise
-  } catch (error) {
-    return error as StreamBusError
-  }
-  throw new Error('nothing failed')
-}
 
 const turn = () => new Promise((resolve) => setImmediate(resolve))
 const quickly = { attempts: 3, backoff: '1ms..2ms' }
@@ -61,7 +53,7 @@ describe('run', () => {
       '0/1,aborted,0/2,1/1,aborted,1/2,aborted,1/3,aborted,the handler took longer than timeoutMs (5)',
     )
     const refused = client.consumer({ topic: 'orders' }).run({ timeoutMs: 0, eachRecord() {} })
-    expect((await failureOf(refused)).message).to.contain('timeoutMs is 0')
+    expect((await errorOf(refused)).message).to.contain('timeoutMs is 0')
   })
 
   describe('over several topics', () => {
@@ -147,7 +139,7 @@ describe('run', () => {
       await send('t', ['a'])
       const calls = { plain: 0, final: 0 }
       const run = (eachRecord: () => void) =>
-        failureOf(client.consumer({ topic: 't' }).run({ retry: quickly, eachRecord }))
+        errorOf(client.consumer({ topic: 't' }).run({ retry: quickly, eachRecord }))
       const plain = await run(() => {
         calls.plain++
         throw new Error('no')
@@ -260,7 +252,7 @@ describe('run', () => {
           throw new Error('no')
         },
       })
-      expect((await failureOf(running)).name).to.equal('MESSAGE_TOO_LARGE')
+      expect((await errorOf(running)).name).to.equal('MESSAGE_TOO_LARGE')
       expect(consumer.positions()).to.deep.equal({ 0: 0 })
     })
 
@@ -274,7 +266,7 @@ describe('run', () => {
       ] as const
       for (const [options, deadLetters] of wrong) {
         const consumer = client.consumer(options)
-        const error = await failureOf(consumer.run({ deadLetters, eachRecord: () => {} }))
+        const error = await errorOf(consumer.run({ deadLetters, eachRecord: () => {} }))
         expect(error.name).to.equal('USAGE')
         expect(error.message).to.equal(`deadLetters is "${deadLetters}", which the consumer reads itself`)
         expect(error.remedy).to.include('Name a topic that it does not read')
@@ -296,9 +288,9 @@ describe('run', () => {
         [{ eachRecord, deadLetters: '' }, 'deadLetters is ""'],
       ] as const
       for (const [options, message] of wrong) {
-        expect((await failureOf(consumer.run(options))).message).to.include(message)
+        expect((await errorOf(consumer.run(options))).message).to.include(message)
       }
-      expect((await failureOf(consumer.commit())).message).to.include('there is none')
+      expect((await errorOf(consumer.commit())).message).to.include('there is none')
     })
   })
 

@@ -4,9 +4,9 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import type { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { RecordBatchView } from '#core/storage/log/record-batch.js'
 import { type Client, connect, type Consumer, type ConsumerOptions, type FailedAt } from '#src/client/index.js'
+import { errorOf } from '../../support/failures.js'
 import { FakeBroker } from '../../support/fake-broker.js'
 import { faultyPlainBatches } from '../../support/faulty-batches.js'
 import {
@@ -38,15 +38,6 @@ const ways: Readonly<Record<string, (consumer: Consumer) => Promise<number[]>>> 
     await consumer.run({ eachBatch: (batch) => batch.forEach(({ offset }) => offsets.push(offset)) })
     return offsets
   },
-}
-
-async function failureOf(promise: Promise<unknown>): Promise<StreamBusError> {
-  try {
-    await promise
-  } catch (error) {
-    return error as StreamBusError
-  }
-  throw new Error('nothing failed')
 }
 
 describe('records that can not be read', () => {
@@ -105,14 +96,14 @@ describe('records that can not be read', () => {
     store(batchOfUnreadable(3))
     for (const way of ['records', 'eachRecord']) {
       const consumer = consumerOf()
-      const error = await failureOf(ways[way]!(consumer))
+      const error = await errorOf(ways[way]!(consumer))
       expect(error.name).to.equal('CORRUPT_MESSAGE')
       expect(error.message).to.include("t-0 can't be read at offset 3: ")
       expect(error.remedy).to.include("onError: () => 'skip'").and.to.include('{ ...consumer.positions(), 0: 4 }')
       expect(error.retriable).to.equal(false)
       expect(consumer.positions()).to.deep.equal({ 0: 3 })
       const again = consumerOf({ from: { offsets: consumer.positions() } })
-      expect((await failureOf(ways[way]!(again))).message).to.equal(error.message)
+      expect((await errorOf(ways[way]!(again))).message).to.equal(error.message)
       const behind = consumerOf({ from: { offsets: { ...consumer.positions(), 0: 6 } } })
       expect(await ways[way]!(behind)).to.deep.equal([6, 7, 8])
     }
@@ -155,14 +146,14 @@ describe('records that can not be read', () => {
     const damaged = new Uint8Array(soundBatch())
     damaged[damaged.length - 3]! ^= 1
     store(damaged)
-    expect((await failureOf(ways['records']!(consumerOf()))).message).to.include('offsets 3 to 5')
+    expect((await errorOf(ways['records']!(consumerOf()))).message).to.include('offsets 3 to 5')
     expect(await ways['records']!(consumerOf({ onError: () => 'skip' }))).to.deep.equal([0, 1, 2, 6, 7, 8])
   })
 
   it('need an answer at once from the consumer', async () => {
     store(batchOfUnreadable(3))
     const onError = (() => Promise.resolve('skip')) as unknown as () => 'skip'
-    expect((await failureOf(ways['records']!(consumerOf({ onError })))).message).to.include('not a promise')
+    expect((await errorOf(ways['records']!(consumerOf({ onError })))).message).to.include('not a promise')
   })
 
   it('pass on what the onError of the consumer throws', async () => {
@@ -171,7 +162,7 @@ describe('records that can not be read', () => {
       const onError = () => {
         throw new Error('no idea')
       }
-      expect((await failureOf(read(consumerOf({ onError })))).message).to.equal('no idea')
+      expect((await errorOf(read(consumerOf({ onError })))).message).to.equal('no idea')
     }
   })
 })

@@ -2,13 +2,13 @@
  * Large files whose space another thread frees: their names go at once, and no descriptor stays behind.
  * Runs on: the test process, on Linux. Touches: a temporary folder.
  */
-import { mkdirSync, mkdtempSync, readdirSync, rmSync, truncateSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { mkdirSync, readdirSync, truncateSync, writeFileSync } from 'node:fs'
 import { expect } from 'chai'
 import { BackgroundFreeing, minBackgroundBytes } from '#workers/shared/background-freeing.js'
 import { createDisk } from '#workers/shared/disk.js'
 import { until } from '../../support/cluster-fixture.js'
 import { openFilesOf } from '../../support/open-files.js'
+import { temporaryFolder } from '../../support/temporary-folder.js'
 
 describe('freeing large files in the background', () => {
   let folder = ''
@@ -22,13 +22,10 @@ describe('freeing large files in the background', () => {
 
   beforeEach(function () {
     if (process.platform !== 'linux') this.skip()
-    folder = mkdtempSync(`${tmpdir()}/streambus-freeing-`)
+    folder = temporaryFolder()
   })
 
-  afterEach(async () => {
-    await until('all files are closed', () => held().length === 0)
-    rmSync(folder, { recursive: true, force: true })
-  })
+  afterEach(() => until('all files are closed', () => held().length === 0))
 
   it('holds only large segments, and at most 32', () => {
     make('small.log', minBackgroundBytes - 1)

@@ -4,8 +4,7 @@
  */
 import { expect } from 'chai'
 import { spawnSync } from 'node:child_process'
-import { mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import {
   createDisk,
   directAlignment,
@@ -21,6 +20,7 @@ import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { canWriteDirectly } from '../../support/direct-writes.js'
 import { openFilesOf } from '../../support/open-files.js'
 import { Random } from '../../../bench/support/random.js'
+import { temporaryFolder } from '../../support/temporary-folder.js'
 
 /** Takes at most a few bytes at a time, as the system may. */
 class ShortDisk extends RealDisk {
@@ -48,9 +48,8 @@ class StuckDisk extends RealDisk {
 describe('the real disk', () => {
   let folder = ''
   beforeEach(() => {
-    folder = mkdtempSync(`${tmpdir()}/streambus-disk-`)
+    folder = temporaryFolder()
   })
-  afterEach(() => rmSync(folder, { recursive: true, force: true }))
 
   const thrownBy = (call: () => unknown): StreamBusError => {
     try {

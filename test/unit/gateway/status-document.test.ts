@@ -2,9 +2,6 @@
  * The document of ClusterStatus: counters that agree with what was sent, and a size that fits an answer.
  * Runs on: the test process, with a broker in it.
  */
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import { expect } from 'chai'
 import { WebSocket } from 'ws'
 import { createMetricsMemory, MetricsReader } from '#core/threads/metrics/shared-metrics.js'
@@ -16,6 +13,7 @@ import type { ShardProxy } from '#core/frontend/shards/shard-proxy.js'
 import { statusDocument } from '#src/broker/gateway/status-document.js'
 import { RawClient } from '../../support/gateway-fixture.js'
 import { runCli } from '../../support/run-cli.js'
+import { temporaryFolder } from '../../support/temporary-folder.js'
 
 interface Status {
   readonly subscriptions: number
@@ -28,7 +26,7 @@ interface Status {
 }
 
 describe('the document of ClusterStatus', () => {
-  const folder = mkdtempSync(join(tmpdir(), 'streambus-status-'))
+  const folder = temporaryFolder()
   let broker: Broker
   let client: Client
 
@@ -40,7 +38,6 @@ describe('the document of ClusterStatus', () => {
   after(async () => {
     await client.close()
     await broker.close()
-    rmSync(folder, { recursive: true, force: true })
   })
 
   /** Shards publish ten times a second. */

@@ -3,8 +3,7 @@
  * Runs on: the test process, with a broker in it.
  */
 import { once } from 'node:events'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { writeFileSync } from 'node:fs'
 import { connect } from 'node:tls'
 import { expect } from 'chai'
 import { createToken } from '#src/broker/gateway/token-hashing.js'
@@ -13,6 +12,7 @@ import { ticketKeyOf } from '#src/client/sign-ticket.js'
 import { selfSigned } from '../../support/certificates.js'
 import { failureOf, GrpcClient, grpcMethods } from '../../support/grpc-client.js'
 import { KafkaFixture } from '../../support/kafka-fixture.js'
+import { temporaryFolder } from '../../support/temporary-folder.js'
 
 const [topic, name, stream] = [{ topic: 'secret' }, { name: 'secret' }, { name: { path: 'secret' } }]
 const queue = { queue: 'secret', topic: 'own' }
@@ -78,7 +78,7 @@ describe('the security of gRPC', () => {
   }
 
   before(async () => {
-    folder = mkdtempSync(`${tmpdir()}/streambus-grpc-`)
+    folder = temporaryFolder()
     ticketKey = `ed25519:${await ticketKeyOf(admin.token)}`
     writeTokens()
     const tls = await writeCertificate()
@@ -95,7 +95,6 @@ describe('the security of gRPC', () => {
   after(async () => {
     grpc.close()
     await fixture.broker.close()
-    rmSync(folder, { recursive: true })
   })
 
   it('serves only health and reflection without a token', async () => {

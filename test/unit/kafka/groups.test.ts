@@ -2,8 +2,7 @@
  * The APIs of groups on the wire: versions, rights, waiting joins, and requests that ask for too much.
  * Runs on: the test process, a broker in it.
  */
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { writeFileSync } from 'node:fs'
 import { setTimeout as delay } from 'node:timers/promises'
 import { expect } from 'chai'
 import { errorNameOf } from '#core/base/errors/error-table.js'
@@ -13,6 +12,7 @@ import { connect } from '#src/index.js'
 import { until } from '../../support/cluster-fixture.js'
 import type { KafkaClient } from '../../support/kafka-client.js'
 import { batchOf, KafkaFixture } from '../../support/kafka-fixture.js'
+import { temporaryFolder } from '../../support/temporary-folder.js'
 
 const assignment = encodeAssignment([{ topic: 'orders', partitions: [0] }])
 const joinOf = (groupId: string, metadata = encodeSubscription(['orders'], [])) => ({
@@ -37,7 +37,7 @@ describe("Kafka's APIs of groups", () => {
   }
 
   before(async () => {
-    folder = mkdtempSync(`${tmpdir()}/streambus-kafka-`)
+    folder = temporaryFolder()
     const entries = [
       { name: 'admin', tokenHash: `sha256:${tokens.admin.tokenHash}`, roles: ['admin'] },
       {
@@ -55,10 +55,7 @@ describe("Kafka's APIs of groups", () => {
     for (const name of ['orders', 'secret']) topicIds.set(name, (await admin.createTopic(name)).topicId)
   })
 
-  after(async () => {
-    await fixture.broker.close()
-    rmSync(folder, { recursive: true })
-  })
+  after(() => fixture.broker.close())
 
   const topicOf = (name: string, committedMetadata = '', count = 1) => ({
     name,

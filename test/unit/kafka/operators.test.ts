@@ -2,8 +2,7 @@
  * The calls of operators' tools on a single broker: their answers, rights and audit log.
  * Runs on: the test process.
  */
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { writeFileSync } from 'node:fs'
 import { expect } from 'chai'
 import { createToken } from '#src/broker/gateway/token-hashing.js'
 import { until } from '../../support/cluster-fixture.js'
@@ -18,6 +17,7 @@ import {
   reassign,
   reassignments,
 } from '../../support/kafka-operator.js'
+import { temporaryFolder } from '../../support/temporary-folder.js'
 
 describe("operators' calls on a single broker", () => {
   const thisBroker = { resourceType: 4, resourceName: '0' }
@@ -32,7 +32,7 @@ describe("operators' calls on a single broker", () => {
   }
 
   before(async () => {
-    folder = mkdtempSync(`${tmpdir()}/streambus-operators-`)
+    folder = temporaryFolder()
     const tokens = [createToken(), createToken()] as const
     const entries = [
       { name: 'admin', tokenHash: `sha256:${tokens[0].tokenHash}`, roles: ['admin'] },
@@ -46,10 +46,7 @@ describe("operators' calls on a single broker", () => {
     await app.login(tokens[1].token)
     expect(await createAssigned(admin, 't', [0], [0])).to.equal(0)
   })
-  after(async () => {
-    await fixture.broker.close()
-    rmSync(folder, { recursive: true })
-  })
+  after(() => fixture.broker.close())
 
   it('take the one valid assignment, and refuse all others', async () => {
     for (const wrong of [[1], [0, 0], []]) {

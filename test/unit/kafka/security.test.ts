@@ -2,8 +2,7 @@
  * TLS, SASL and rights on the Kafka listener.
  * Runs on: the test process.
  */
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { writeFileSync } from 'node:fs'
 import type { ConnectionOptions } from 'node:tls'
 import { expect } from 'chai'
 import { zeroUuid } from '#core/wire/kafka/kafka-wire.js'
@@ -17,6 +16,7 @@ import { until } from '../../support/cluster-fixture.js'
 import { type ApiName, framed, type KafkaClient, requestFrame } from '../../support/kafka-client.js'
 import { batchOf, KafkaFixture, valuesOf } from '../../support/kafka-fixture.js'
 import { scram } from '../../support/scram-client.js'
+import { temporaryFolder } from '../../support/temporary-folder.js'
 
 function account(name: string, rest: object) {
   const { token, tokenHash } = createToken()
@@ -49,7 +49,7 @@ describe('security of the Kafka listener', () => {
   }
 
   before(async () => {
-    folder = mkdtempSync(`${tmpdir()}/streambus-kafka-`)
+    folder = temporaryFolder()
     authority = await Authority.make()
     const { cert, key } = await authority.issue()
     tls = { ca: authority.cert, cert, key }
@@ -63,10 +63,7 @@ describe('security of the Kafka listener', () => {
     const client = await loggedIn(admin.token)
     for (const name of ['orders', 'secret']) await client.createTopic(name)
   })
-  after(async () => {
-    await fixture.broker.close()
-    rmSync(folder, { recursive: true })
-  })
+  after(() => fixture.broker.close())
 
   it('lets only an admin copy into a topic that is being migrated', async () => {
     const [operator, producer] = [await loggedIn(admin.token), await loggedIn(app.token)]

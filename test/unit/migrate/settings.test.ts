@@ -2,14 +2,14 @@
  * What a migration is told: patterns, a client's properties, and the settings of topics.
  * Runs on: the test process. Touches: a temporary folder.
  */
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { writeFileSync } from 'node:fs'
 import { expect } from 'chai'
 import { topicConfigOf } from '#core/base/config/topic-config.js'
 import type { DescribedSetting } from '#src/tools/migrate/kafka/admin.js'
 import { accessOf } from '#src/tools/migrate/kafka/client-config.js'
 import { matches } from '#src/tools/migrate/route.js'
 import { carriedSettings, tombstoneMsOf } from '#src/tools/migrate/settings.js'
+import { temporaryFolder } from '../../support/temporary-folder.js'
 
 const noLimit = '9223372036854775807'
 
@@ -102,8 +102,7 @@ describe('the settings of a migration', () => {
 
   describe("in a client's properties", () => {
     let folder: string
-    before(() => (folder = mkdtempSync(`${tmpdir()}/streambus-properties-`)))
-    after(() => rmSync(folder, { recursive: true }))
+    before(() => (folder = temporaryFolder()))
     const read = (text: string) => {
       writeFileSync(`${folder}/client.properties`, text)
       return accessOf(`${folder}/client.properties`)

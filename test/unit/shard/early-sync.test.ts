@@ -2,13 +2,13 @@
  * A shard's turn that waits for a sync lets the sockets be read, and goes on only with the sync's result.
  * Runs on: the test process, with real syncs and a thread that only notes what happens to it.
  */
-import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readdirSync, writeFileSync } from 'node:fs'
 import { expect } from 'chai'
 import { EarlySync } from '#workers/shard/sockets/early-sync.js'
 import { SocketLoop } from '#workers/shard/sockets/socket-loop.js'
 import { glibcFunction } from '#workers/shared/libc.js'
 import { ended } from '#workers/shared/thread-port.js'
+import { temporaryFolder } from '../../support/temporary-folder.js'
 
 const ignore = () => undefined
 
@@ -40,10 +40,9 @@ describe('an early sync', () => {
   if (glibcFunction('int aio_fsync(int, size_t)') === undefined) return
   let folder
   beforeEach(() => {
-    folder = mkdtempSync(`${tmpdir()}/streambus-early-sync-`)
+    folder = temporaryFolder()
     writeFileSync(`${folder}/0.log`, Buffer.alloc(4 << 20))
   })
-  afterEach(() => rmSync(folder, { recursive: true }))
 
   it('lets the event loop turn', async () => {
     expect(await eventsOfTurn(`${folder}/0.log`)).to.deep.equal(['writes', 'reads', 'finishes'])

@@ -3,13 +3,12 @@
  * Runs on: the test process. Touches: a temporary folder, once.
  */
 import { expect } from 'chai'
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
 import { createDisk } from '#workers/shared/disk.js'
 import { reportsErrors } from '#workers/shared/whole-file-system.js'
 import { SyncfsPolicy } from '#workers/sync/syncfs-policy.js'
 import { MemoryDisk, type MemoryDiskOptions } from '../../../bench/support/memory-disk.js'
 import { Random } from '../../../bench/support/random.js'
+import { temporaryFolder } from '../../support/temporary-folder.js'
 
 const paths = ['/data/a', '/data/b', '/data/c']
 
@@ -91,17 +90,13 @@ describe('many files synced at once', () => {
   })
 
   it('holds what lies on the same file system, on the real disk', function () {
-    const folder = mkdtempSync(`${tmpdir()}/streambus-whole-`)
-    try {
-      const whole = createDisk().wholeFileSystem(folder)
-      if (whole === undefined) this.skip()
-      expect(whole.holds(folder)).to.equal(true)
-      expect(whole.holds('/proc/self/status')).to.equal(false)
-      expect(whole.holds(`${folder}/missing`)).to.equal(false)
-      whole.sync()
-    } finally {
-      rmSync(folder, { recursive: true })
-    }
+    const folder = temporaryFolder()
+    const whole = createDisk().wholeFileSystem(folder)
+    if (whole === undefined) this.skip()
+    expect(whole.holds(folder)).to.equal(true)
+    expect(whole.holds('/proc/self/status')).to.equal(false)
+    expect(whole.holds(`${folder}/missing`)).to.equal(false)
+    whole.sync()
   })
 
   it('is believed from Linux 5.17 on, which reports what was not written', () => {

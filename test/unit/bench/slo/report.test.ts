@@ -3,8 +3,7 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { latencyCurve, namedPoints } from '#src/tools/bench/slo/html/latency-curve.js'
 import { html } from '#src/tools/plot/markup.js'
@@ -16,6 +15,7 @@ import { checkOutputs } from '#src/tools/bench/slo/outputs.js'
 import { readReport, readRuns } from '#src/tools/bench/slo/slo-report.js'
 import { latencyResult } from '../../../support/run-results.js'
 import { exampleReport, hostileReport } from '../../../support/slo-reports.js'
+import { temporaryFolder } from '../../../support/temporary-folder.js'
 import { elementsOf } from '../../../support/xml-check.js'
 
 const report = exampleReport()
@@ -173,8 +173,7 @@ describe('a latency curve', () => {
 
 describe('files of results', () => {
   let folder = ''
-  before(() => (folder = mkdtempSync(join(tmpdir(), 'streambus-report-'))))
-  after(() => rmSync(folder, { recursive: true }))
+  before(() => (folder = temporaryFolder()))
   const file = (name: string, content: unknown) => {
     const path = join(folder, name)
     writeFileSync(path, typeof content === 'string' ? content : JSON.stringify(content))
