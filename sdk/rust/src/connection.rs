@@ -67,7 +67,6 @@ pub struct Terms {
     moves: usize,
     pub address: Arc<str>,
     authorization: Option<AsciiMetadataValue>,
-    pub compression: Compression,
 }
 
 impl Connection {
@@ -79,7 +78,7 @@ impl Connection {
         };
         let (index, channel) = health::first_serving(&endpoints, &options.metadata, deadline).await?;
         let address = address::of(&endpoints[index]).into();
-        let terms = Terms { moves: 0, address, authorization, compression: options.compression };
+        let terms = Terms { moves: 0, address, authorization };
         let connection = Arc::new(Self {
             options,
             brokers: Mutex::new(Brokers::new(endpoints, index)),
@@ -129,7 +128,7 @@ impl Connection {
         if let Some(authorization) = terms.authorization {
             metadata.insert("authorization", authorization);
         }
-        let responses = abandoned.run_until_cancelled(body.send(channel, metadata, terms.compression)).await;
+        let responses = abandoned.run_until_cancelled(body.send(channel, metadata, self.options.compression)).await;
         Ok(responses.ok_or_else(Error::silent)??.until(abandoned))
     }
 
@@ -188,14 +187,6 @@ impl Connection {
         route.abandoned = CancellationToken::new();
         route.terms.moves += 1;
         route.terms.address = address::of(to).into();
-        route.terms.compression = self.options.compression;
-    }
-
-    /// Lasts until the next move, because the next broker may be newer.
-    pub fn stop_compressing(&self) {
-        if let Some(route) = lock(&self.route).as_mut() {
-            route.terms.compression = Compression::None;
-        }
     }
 
     /// Returns whether there is another token than the rejected one.
@@ -208,8 +199,7 @@ impl Connection {
 
     /// Asks the current broker for the others, once. A failure changes nothing.
     fn discover(self: &Arc<Self>) -> Option<JoinHandle<()>> {
-        let mut route = self.route().ok().filter(|_| self.options.discovery)?;
-        route.terms.compression = Compression::None;
+        let route = self.route().ok().filter(|_| self.options.discovery)?;
         let connection = self.clone();
         Some(tokio::spawn(async move {
             let body = Body::single(&proto::DescribeClusterRequest {});

@@ -9,7 +9,7 @@ use tokio::time::{Instant, sleep, timeout_at};
 use crate::call::{Body, Responses};
 use crate::connection::{Connection, Terms};
 use crate::proto::Method;
-use crate::{Code, Compression, Error, ErrorKind, Result, lock};
+use crate::{Code, Error, ErrorKind, Result, lock};
 
 const MIN_PAUSE: Duration = Duration::from_millis(50);
 const MAX_PAUSE: Duration = Duration::from_secs(1);
@@ -50,7 +50,7 @@ impl Retry {
                         return Ok(response);
                     }
                     Err(_) if Instant::now() >= deadline => pending().await,
-                    Err(error) if repeatable(&error) || self.refuses_gzip(&error) => self.recover(error).await?,
+                    Err(error) if repeatable(&error) => self.recover(error).await?,
                     Err(error) => {
                         self.connection.move_on(&self.terms, &error);
                         return Err(error);
@@ -73,11 +73,6 @@ impl Retry {
         match error.code() {
             Code::Unavailable => self.connection.move_on(&self.terms, &error),
             Code::Unauthenticated if self.connection.renew_token(&self.terms).await? => {}
-            _ if self.refuses_gzip(&error) => {
-                tracing::warn!("{address} doesn't accept gzip, so the client sends without it; upgrade the broker");
-                self.connection.stop_compressing();
-                return Ok(());
-            }
             _ => {
                 self.connection.set_outage(None);
                 return Err(error);
@@ -112,10 +107,5 @@ impl Retry {
     /// Makes the next pause short again.
     pub fn reset(&mut self) {
         (self.pause, self.last_error, self.turned_away) = (MIN_PAUSE, None, 0);
-    }
-
-    /// An older broker refuses a compressed request before it acts on it.
-    fn refuses_gzip(&self, error: &Error) -> bool {
-        error.code() == Code::Unimplemented && self.terms.compression == Compression::Gzip
     }
 }

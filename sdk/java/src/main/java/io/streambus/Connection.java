@@ -116,7 +116,7 @@ final class Connection {
     return Deadline.after(timeouts.callMs(), MILLISECONDS);
   }
 
-  /** Asks once. After a failure, or with an older broker, the known addresses stay. */
+  /** Asks once. After a failure, the known addresses stay. */
   private void discover(Route route) {
     new Call<>(route, AdminServiceGrpc.getDescribeClusterMethod(), callDeadline())
         .unary(
