@@ -340,7 +340,7 @@ export function unauthenticatedConnectionBytes({ frontEnd, maxUnauthenticatedCon
 }
 
 /**
- * The most memory that rings, queues and sockets can take, in bytes. docs/operating/operations.md explains the sum, and
+ * The most memory that rings, queues and sockets can take, in bytes. docs/reference/memory.md explains the sum, and
  * test/slow/gateway/parity.test.ts measures it. A connection may hold an unfinished frame of its client, two frames of
  * requests that wait for their turn, and what the client does not read.
  */
