@@ -193,15 +193,7 @@ function renderLimits({ limitTable, brokerConfigRows, topicConfigRows, valueText
 }
 
 function renderMetrics({ metricRows }) {
-  const rows = Object.entries(metricRows).flatMap(([key, row]) => {
-    if (!row.alias) return [[key, row]]
-    const labels = [row.alias.label, ...row.labels.slice(1)]
-    const alias = { type: row.type, unit: row.unit, labels, help: `Another name for \`${key}\`.` }
-    return [
-      [key, row],
-      [row.alias.name, alias],
-    ]
-  })
+  const rows = Object.entries(metricRows)
   return [
     '# Metrics',
     '',
