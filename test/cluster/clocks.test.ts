@@ -3,14 +3,14 @@
  * Runs on: the test process. Touches: a temporary folder, free ports.
  */
 import { createHash, randomBytes } from 'node:crypto'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { writeFileSync } from 'node:fs'
 import { expect } from 'chai'
 import type { ClusterDocument } from '#core/cluster/status/cluster-document.js'
 import { type Client, connect } from '#src/client/index.js'
 import { cachedProgram, createBrokers, type LocalBroker, logOf, setLaunch } from '../support/broker-processes.js'
 import { until } from '../support/cluster-fixture.js'
 import { runCli } from '../support/run-cli.js'
+import { temporaryFolder } from '../support/temporary-folder.js'
 
 const dayMs = 86_400_000
 const ids = [0, 1, 2]
@@ -64,7 +64,7 @@ describe('a broker whose clock disagrees with the majority', () => {
   }
 
   before(async () => {
-    folder = mkdtempSync(`${tmpdir()}/streambus-clocks-`)
+    folder = temporaryFolder()
     const config = {
       tokenEntries: JSON.stringify([valid.entry, expired.entry]),
       shards: 1,
@@ -94,7 +94,6 @@ describe('a broker whose clock disagrees with the majority', () => {
   after(async () => {
     await client?.close()
     await Promise.all(brokers.map((broker) => broker.kill()))
-    rmSync(folder, { recursive: true })
   })
 
   async function judgesByTheMajority(): Promise<void> {

@@ -3,12 +3,12 @@
  * Runs on: the test process, with three brokers in it; a broker process. Touches: temporary folders, loopback.
  */
 import { expect } from 'chai'
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { connect } from '#src/client/index.js'
 import { type LocalBroker, startBrokerProcess } from '../support/broker-processes.js'
 import { TestCluster, until } from '../support/cluster-fixture.js'
 import { HttpClient, valuesOf } from '../support/http-client.js'
+import { temporaryFolder } from '../support/temporary-folder.js'
 
 const upTo = (count: number): number[] => Array.from({ length: count }, (_, index) => index)
 
@@ -90,7 +90,7 @@ describe('keys in a cluster', () => {
 })
 
 describe('keys after kill -9', () => {
-  const dataFolder = mkdtempSync(`${tmpdir()}/streambus-keys-`)
+  const dataFolder = temporaryFolder()
   const folder = `${dataFolder}/topics/t-0`
   const runs = () =>
     readdirSync(folder)
@@ -98,10 +98,7 @@ describe('keys after kill -9', () => {
       .sort()
   let broker: LocalBroker
 
-  after(async () => {
-    await broker.kill()
-    rmSync(dataFolder, { recursive: true, force: true })
-  })
+  after(() => broker.kill())
 
   it('are all there, although a run is damaged too', async () => {
     broker = await startBrokerProcess({ dataFolder, shards: 1, journalMemoryBytes: 4 << 20 })

@@ -6,11 +6,11 @@
 import { expect } from 'chai'
 import { type ChildProcess, spawn } from 'node:child_process'
 import { on, once } from 'node:events'
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { WebSocket } from 'ws'
 import { freePort } from '#src/tools/bench/free-port.js'
+import { temporaryFolder } from '../support/temporary-folder.js'
 import { blocksOf, consoleStepsOf } from './page-blocks.js'
 import { runCli } from '../support/run-cli.js'
 
@@ -33,7 +33,7 @@ describe('what the pages print', () => {
   let screen: string
 
   before(async () => {
-    folder = mkdtempSync(join(tmpdir(), 'streambus-readme-'))
+    folder = temporaryFolder()
     const port = await freePort()
     environment = {
       ...process.env,
@@ -48,7 +48,6 @@ describe('what the pages print', () => {
   after(async () => {
     broker.kill('SIGKILL')
     await gone(broker)
-    rmSync(folder, { recursive: true, force: true })
   })
 
   /** `npm start`; resolves with its screen. */

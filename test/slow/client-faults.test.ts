@@ -19,21 +19,12 @@ import {
 import { freePort } from '#src/tools/bench/free-port.js'
 import { type LocalBroker, startBrokerProcess } from '../support/broker-processes.js'
 import { type Random, seedOfRun, withSeedAsync } from '../../bench/support/random.js'
+import { failureOf } from '../support/failures.js'
 import { type ConnectionPlan, TcpProxy } from '../support/tcp-proxy.js'
 import { until } from '../support/until.js'
 
 const thisFile = 'test/slow/client-faults.test.ts'
 const small = { journalMemoryBytes: 4 << 20, shards: 1 }
-
-async function failureOf(promise: Promise<unknown>): Promise<StreamBusError> {
-  try {
-    await promise
-  } catch (error) {
-    if (StreamBusError.is(error)) return error
-    throw error
-  }
-  throw new Error('nothing failed')
-}
 
 /** What a consumer got of one partition, checked as it comes. */
 class Reading {

@@ -3,12 +3,12 @@
  * Runs on: the test process, with a broker as a process of its own. Touches: a temporary folder.
  */
 import { expect } from 'chai'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { type Client, connect } from '#src/client/index.js'
 import { type LocalBroker, startBrokerProcess } from '../support/broker-processes.js'
 import { recordsOnDisk } from '../support/keyed-history.js'
+import { temporaryFolder } from '../support/temporary-folder.js'
 import { until } from '../support/until.js'
 
 const dayMs = 86_400_000
@@ -39,13 +39,10 @@ describe('the tombstones of a compacted topic', () => {
   const countOf = (topic: string) => valuesOf(topic)?.length
 
   before(() => {
-    folder = mkdtempSync(join(tmpdir(), 'streambus-tombstones-'))
+    folder = temporaryFolder()
   })
 
-  after(async () => {
-    await stop()
-    rmSync(folder, { recursive: true })
-  })
+  after(() => stop())
 
   it('stay until a paused group has passed them', async () => {
     const first = await startOnDay(0)

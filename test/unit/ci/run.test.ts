@@ -3,13 +3,12 @@
  * Runs on: the test process, with shells in a temporary folder.
  */
 import { expect } from 'chai'
-import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { existsSync, readFileSync } from 'node:fs'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { describeEnding, hasPassed } from '../../../tools/ci/report.js'
 import { Steps } from '../../../tools/ci/steps.js'
 import { schedule } from '../../../tools/tests/scheduler.js'
+import { temporaryFolder } from '../../support/temporary-folder.js'
 
 describe('a run of CI', () => {
   it('starts the longest step first, never overlaps serial ones, and runs those that must be alone last', async () => {
@@ -30,7 +29,7 @@ describe('a run of CI', () => {
 
   it('goes on after a failure, and keeps its output', async function () {
     if (process.platform === 'win32') this.skip()
-    const folder = mkdtempSync(join(tmpdir(), 'streambus-ci-'))
+    const folder = temporaryFolder()
     const { log } = console
     console.log = () => {}
     try {
@@ -41,7 +40,6 @@ describe('a run of CI', () => {
       expect(readFileSync(outcomes[0].logFile, 'utf8')).to.match(/\nthe cause\n$/)
     } finally {
       console.log = log
-      rmSync(folder, { recursive: true })
     }
   })
 

@@ -3,25 +3,14 @@
  * Runs on: the test process. Touches: Date.now.
  */
 import { expect } from 'chai'
-import { type Client, connect, type Consumer } from '#src/client/index.js'
-import { FakeBroker } from '../../support/fake-broker.js'
+import { type Consumer } from '#src/client/index.js'
+import { broker, client, useFakePair } from '../../support/fake-pair.js'
 import { withStoppedClock } from '../../support/stopped-clock.js'
 import { until } from '../../support/until.js'
 
 describe('added partitions', () => {
-  let broker: FakeBroker
-  let client: Client
-
-  beforeEach(async () => {
-    broker = await FakeBroker.start()
-    broker.addTopic('t')
-    client = await connect(broker.address)
-  })
-
-  afterEach(async () => {
-    await client.close()
-    await broker.stop()
-  })
+  useFakePair('test')
+  beforeEach(() => void broker.addTopic('t'))
 
   function addPartition(): void {
     broker.topics.get('t')!.partitions.push(...broker.addTopic('spare').partitions)

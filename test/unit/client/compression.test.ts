@@ -8,9 +8,8 @@ import * as fc from 'fast-check'
 import { codecNames } from '#core/storage/log/record-batch.js'
 import { maxUnpackedBytes } from '#core/storage/log/unpacked-size.js'
 import { xerialBlocks, xerialFrame } from '#core/storage/log/xerial.js'
-import { type Client, connect } from '#src/client/index.js'
 import { nodePacker } from '#src/client/platform/node-packers.js'
-import { FakeBroker } from '../../support/fake-broker.js'
+import { broker, client, useFakePair } from '../../support/fake-pair.js'
 import { Random } from '../../../bench/support/random.js'
 
 const names = ['gzip', 'snappy', 'lz4', 'zstd'] as const
@@ -97,18 +96,7 @@ describe('compression', () => {
   }
 
   describe('of a producer and a consumer', () => {
-    let broker: FakeBroker
-    let client: Client
-
-    before(async () => {
-      broker = await FakeBroker.start()
-      client = await connect({ server: broker.address })
-    })
-
-    after(async () => {
-      await client.close()
-      await broker.stop()
-    })
+    useFakePair('suite')
 
     for (const name of names) {
       it(`packs with ${name}, and unpacks`, async () => {

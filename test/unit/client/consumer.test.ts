@@ -7,32 +7,14 @@ import { expect } from 'chai'
 import * as fc from 'fast-check'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { Api } from '#core/wire/protocol/codecs.generated.js'
-import {
-  type Client,
-  connect,
-  type ConsumedBatch,
-  type ConsumedRecord,
-  type Consumer,
-  type ConsumerOptions,
-} from '#src/client/index.js'
+import { type ConsumedBatch, type ConsumedRecord, type Consumer, type ConsumerOptions } from '#src/client/index.js'
 import { errorOf } from '../../support/failures.js'
-import { FakeBroker } from '../../support/fake-broker.js'
+import { broker, client, useFakePair } from '../../support/fake-pair.js'
 
 const numbersTo = (count: number) => Array.from({ length: count }, (_, index) => index)
 
 describe('consumer', () => {
-  let broker: FakeBroker
-  let client: Client
-
-  beforeEach(async () => {
-    broker = await FakeBroker.start()
-    client = await connect({ server: broker.address })
-  })
-
-  afterEach(async () => {
-    await client.close()
-    await broker.stop()
-  })
+  useFakePair('test')
 
   /** `count` records in each of `partitionCount` partitions; values are their offsets. */
   async function fill(partitionCount: number, count: number, batchBytes = 300): Promise<void> {

@@ -7,7 +7,6 @@ import { expect } from 'chai'
 import type { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { Api } from '#core/wire/protocol/codecs.generated.js'
 import {
-  type Client,
   connect,
   type ConsumedRecord,
   type Consumer,
@@ -17,7 +16,7 @@ import {
 import type { ConsumerFeed } from '#src/client/consumer-feed.js'
 import { redriven } from '#src/client/processing/dead-letters.js'
 import { errorOf } from '../../support/failures.js'
-import { FakeBroker } from '../../support/fake-broker.js'
+import { broker, client, useFakePair } from '../../support/fake-pair.js'
 import { until } from '../../support/until.js'
 
 const placeOf = ({ topic, partition, offset }: ConsumedRecord) => `${topic}-${partition}/${offset}`
@@ -25,20 +24,10 @@ const namesOf = (partitions: readonly TopicPartition[]) =>
   partitions.map(({ topic, partition }) => `${topic}-${partition}`).sort()
 
 describe('a group', () => {
-  let broker: FakeBroker
-  let client: Client
   let warnings: StreamBusError[]
 
-  beforeEach(async () => {
-    broker = await FakeBroker.start()
-    client = await connect({ server: broker.address })
-    warnings = []
-  })
-
-  afterEach(async () => {
-    await client.close()
-    await broker.stop()
-  })
+  useFakePair('test')
+  beforeEach(() => void (warnings = []))
 
   const onWarning = (warning: StreamBusError) => void warnings.push(warning)
 

@@ -8,32 +8,15 @@ import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { partitionForKey } from '#core/storage/log/murmur2.js'
 import { RecordBatchView } from '#core/storage/log/record-batch.js'
 import { Api } from '#core/wire/protocol/codecs.generated.js'
-import {
-  type Client,
-  connect,
-  type ConsumedRecord,
-  type DeliveryReport,
-  type ProducerRecord,
-} from '#src/client/index.js'
+import { connect, type ConsumedRecord, type DeliveryReport, type ProducerRecord } from '#src/client/index.js'
 import { failureOf } from '../../support/failures.js'
-import { FakeBroker } from '../../support/fake-broker.js'
+import { broker, client, useFakePair } from '../../support/fake-pair.js'
 import { withStoppedClock } from '../../support/stopped-clock.js'
 
 const numbersTo = (count: number) => Array.from({ length: count }, (_, index) => index)
 
 describe('producer', () => {
-  let broker: FakeBroker
-  let client: Client
-
-  beforeEach(async () => {
-    broker = await FakeBroker.start()
-    client = await connect({ server: broker.address })
-  })
-
-  afterEach(async () => {
-    await client.close()
-    await broker.stop()
-  })
+  useFakePair('test')
 
   async function readAll(): Promise<ConsumedRecord[]> {
     const records: ConsumedRecord[] = []

@@ -3,12 +3,12 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { type Client, connect, type Producer } from '#src/client/index.js'
+import { type Producer } from '#src/client/index.js'
 import { RecordEncoder } from '#src/client/record-encoder.js'
 import { bytesOrNull, headersToBytes } from '#src/client/text-bytes.js'
 import { RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'
 import { type Random, seedOfRun, withSeed } from '../../../bench/support/random.js'
-import { FakeBroker } from '../../support/fake-broker.js'
+import { broker, client, useFakePair } from '../../support/fake-pair.js'
 
 function textOf(random: Random): string {
   const length = random.pick([0, 1, 1, 5, 32, 33, 128, 129, 2048, 2049])
@@ -69,18 +69,8 @@ describe('encoding a record', () => {
   })
 
   describe('in a producer', () => {
-    let broker: FakeBroker
-    let client: Client
-
-    beforeEach(async () => {
-      broker = await FakeBroker.start()
-      broker.addTopic('t')
-      client = await connect({ server: broker.address })
-    })
-    afterEach(async () => {
-      await client.close()
-      await broker.stop()
-    })
+    useFakePair('test')
+    beforeEach(() => void broker.addTopic('t'))
 
     it('survives another record that is written meanwhile', async () => {
       const producer: Producer = client.producer()

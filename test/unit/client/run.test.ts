@@ -4,9 +4,9 @@
  */
 import { expect } from 'chai'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
-import { type Client, connect, type ConsumedRecord, type Producer } from '#src/client/index.js'
+import { type ConsumedRecord, type Producer } from '#src/client/index.js'
 import { errorOf } from '../../support/failures.js'
-import { FakeBroker } from '../../support/fake-broker.js'
+import { broker, client, useFakePair } from '../../support/fake-pair.js'
 import { Random, seedOfRun } from '../../../bench/support/random.js'
 
 const turn = () => new Promise((resolve) => setImmediate(resolve))
@@ -14,20 +14,10 @@ const quickly = { attempts: 3, backoff: '1ms..2ms' }
 const placeOf = ({ topic, partition, offset }: ConsumedRecord) => `${topic}-${partition}/${offset}`
 
 describe('run', () => {
-  let broker: FakeBroker
-  let client: Client
   let producer: Producer
 
-  beforeEach(async () => {
-    broker = await FakeBroker.start()
-    client = await connect({ server: broker.address })
-    producer = client.producer()
-  })
-
-  afterEach(async () => {
-    await client.close()
-    await broker.stop()
-  })
+  useFakePair('test')
+  beforeEach(() => void (producer = client.producer()))
 
   const send = (topic: string, keys: readonly string[], partition = 0) =>
     producer.sendBatch(keys.map((key, index) => ({ topic, key, value: `${key}${index}`, partition })))

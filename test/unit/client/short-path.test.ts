@@ -5,26 +5,15 @@
 import { expect } from 'chai'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'
-import { type Client, connect } from '#src/client/index.js'
 import { type Random, seedOfRun, withSeed, withSeedAsync } from '../../../bench/support/random.js'
-import { FakeBroker } from '../../support/fake-broker.js'
+import { broker, client, useFakePair } from '../../support/fake-pair.js'
 import { withStoppedClock } from '../../support/stopped-clock.js'
 
 const replay = 'npm test -- test/unit/client/short-path.test.ts'
 const bytesOf = (random: Random): Uint8Array => random.bytes(random.below(70) + (random.chance(0.01) ? 8140 : 0))
 
 describe('the short path of a record', () => {
-  let broker: FakeBroker
-  let client: Client
-
-  beforeEach(async () => {
-    broker = await FakeBroker.start()
-    client = await connect({ server: broker.address })
-  })
-  afterEach(async () => {
-    await client.close()
-    await broker.stop()
-  })
+  useFakePair('test')
 
   it('writes the same bytes into a builder', () => {
     withSeed(seedOfRun(), replay, (random) => {

@@ -6,7 +6,6 @@ import { context, propagation, ROOT_CONTEXT, trace, TraceFlags } from '@opentele
 import { expect } from 'chai'
 import { AsyncLocalStorage } from 'node:async_hooks'
 import * as fc from 'fast-check'
-import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import {
   bytes,
   type Client,
@@ -20,21 +19,12 @@ import {
   string,
   traceContextOf,
 } from '#src/client/index.js'
+import { failureOf } from '../../support/failures.js'
 import { FakeBroker } from '../../support/fake-broker.js'
 
 interface Flight {
   readonly from: string
   readonly delayMinutes: number
-}
-
-async function failureOf(promise: Promise<unknown>): Promise<StreamBusError> {
-  try {
-    await promise
-  } catch (error) {
-    if (StreamBusError.is(error)) return error
-    throw error
-  }
-  throw new Error('nothing failed')
 }
 
 function flightOf(value: unknown): Flight {

@@ -5,9 +5,9 @@
  */
 import { expect } from 'chai'
 import { RecordBatchView } from '#core/storage/log/record-batch.js'
-import { type Client, connect, type Consumer, type ConsumerOptions, type FailedAt } from '#src/client/index.js'
+import { type Consumer, type ConsumerOptions, type FailedAt } from '#src/client/index.js'
 import { errorOf } from '../../support/failures.js'
-import { FakeBroker } from '../../support/fake-broker.js'
+import { broker, client, useFakePair } from '../../support/fake-pair.js'
 import { faultyPlainBatches } from '../../support/faulty-batches.js'
 import {
   batchOfUnreadable,
@@ -41,18 +41,7 @@ const ways: Readonly<Record<string, (consumer: Consumer) => Promise<number[]>>> 
 }
 
 describe('records that can not be read', () => {
-  let broker: FakeBroker
-  let client: Client
-
-  before(async () => {
-    broker = await FakeBroker.start()
-    client = await connect({ server: broker.address })
-  })
-
-  after(async () => {
-    await client.close()
-    await broker.stop()
-  })
+  useFakePair('suite')
 
   const consumerOf = (options: Partial<ConsumerOptions> = {}) =>
     client.consumer({ topic: 't', untilEnd: true, ...options })

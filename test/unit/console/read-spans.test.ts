@@ -3,21 +3,16 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { type Client, connect } from '#src/client/index.js'
 import { readMatches, readSpans } from '../../../console/topic/read-spans.js'
 import type { Line, Span } from '../../../console/topic/records.js'
-import { FakeBroker } from '../../support/fake-broker.js'
+import { broker, client, useFakePair } from '../../support/fake-pair.js'
 
 const numbersTo = (count: number) => Array.from({ length: count }, (_, index) => index)
 
 describe('reading parts of a topic', () => {
   const { signal } = new AbortController()
-  let broker: FakeBroker
-  let client: Client
-
+  useFakePair('suite')
   before(async () => {
-    broker = await FakeBroker.start()
-    client = await connect(broker.address)
     broker.addTopic('t', 3)
     const producer = client.producer({ batchBytes: 200 })
     // Partition 0 has all new records, partition 1 has times that run backwards, partition 2 is empty.
@@ -26,10 +21,6 @@ describe('reading parts of a topic', () => {
       producer.write({ topic: 't', partition: 1, value: 'x', timestampMs: 5000 - index })
     }
     await producer.close()
-  })
-  after(async () => {
-    await client.close()
-    await broker.stop()
   })
 
   const whole: readonly Span[] = [
