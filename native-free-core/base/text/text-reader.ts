@@ -22,6 +22,7 @@ export interface TextOptions {
 
 const nothing: Uint8Array = new Uint8Array(0)
 const headBytes = 1024
+const tab = 9
 const lineFeed = 10
 const marks: readonly (readonly [encoding: string, mark: readonly number[]])[] = [
   ['utf-8', [0xef, 0xbb, 0xbf]],
@@ -109,7 +110,8 @@ function isWholeHead(head: Uint8Array): boolean {
 /** Such input is refused, because it would be stored with a zero byte beside each letter. */
 function seemsUtf16(head: Uint8Array, mayBeBinary: boolean): boolean {
   if (!head.includes(0)) return false
-  if (!mayBeBinary && (head[0] === 0 || head[1] === 0)) return true
+  const [one, other] = head
+  if (!mayBeBinary && ((one === 0 && other >= tab) || (other === 0 && one >= tab))) return true
   const text = /^(?=[ -~]{4}|.*\n)[\t-\uffff]*$/s
   return ['utf-16le', 'utf-16be'].some((encoding) => text.test(new TextDecoder(encoding).decode(head)))
 }
