@@ -54,7 +54,7 @@ describe('a broker with default settings', () => {
     await broker.runFor(0)
   }
 
-  it(`keeps for 400 days all that was not meant to expire, with the seed ${seed} (long)`, () =>
+  it(`keeps for 400 days all that was not meant to expire, with the seed ${seed}`, () =>
     withSeedAsync(seed, replay, async (random) => {
       const subjects: Subject[] = [
         new Events('witness', [0, 0]),

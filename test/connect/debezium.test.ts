@@ -7,7 +7,7 @@ import { readFileSync } from 'node:fs'
 import { problemsOf } from '#src/tools/connect/check-config.js'
 import { configsOf } from '#src/tools/connect/config-file.js'
 
-describe("a configuration of Debezium's (long)", () => {
+describe("a configuration of Debezium's", () => {
   const config = {
     ...JSON.parse(readFileSync('examples/kafka/debezium/connector.json', 'utf8')),
     'database.password': 'p4ss: {',

@@ -19,7 +19,7 @@ async function promote(stage: Stage, standby: Postgres): Promise<void> {
   await stage.sql('SELECT pg_promote()')
 }
 
-describe('the connector on PostgreSQL 14 (long)', () => {
+describe('the connector on PostgreSQL 14', () => {
   const stage = new Stage({ major: 14 })
   const { sql, start, records, reaches, heal } = stage
 
@@ -90,7 +90,7 @@ async function upgrade(stage: Stage): Promise<void> {
   await Promise.all([older.close(), stage.postgres.start()])
 }
 
-describe('the connector on PostgreSQL 17 (long)', () => {
+describe('the connector on PostgreSQL 17', () => {
   const stage = new Stage({ major: 17 })
 
   it('continues after pg_upgrade, and publishes the generated columns that version 18 demands', async () => {
@@ -110,7 +110,7 @@ describe('the connector on PostgreSQL 17 (long)', () => {
   })
 })
 
-describe('the connector on PostgreSQL 18 (long)', () => {
+describe('the connector on PostgreSQL 18', () => {
   const stage = new Stage({ major: 18 })
   const { sql, start, records, reaches } = stage
 

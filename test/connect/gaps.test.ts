@@ -11,7 +11,7 @@ import { followNew } from './workers.js'
 const parted = `CREATE TABLE t (id int PRIMARY KEY, n int) PARTITION BY RANGE (id);
   CREATE TABLE t0 PARTITION OF t FOR VALUES FROM (0) TO (10); INSERT INTO t VALUES (1, 1);`
 
-describe("the PostgreSQL connector's shapes and gaps (long)", () => {
+describe("the PostgreSQL connector's shapes and gaps", () => {
   const stage = new Stage({}, { maxFrameBytes: 4 << 20 })
   const { sql, reaches, stop, resume, heal, records, call, startStored } = stage
   // The gaps must stay until a test has seen them. healing.test.ts has the default.
@@ -293,7 +293,7 @@ describe("the PostgreSQL connector's shapes and gaps (long)", () => {
   })
 })
 
-describe('streambus connect verify (long)', () => {
+describe('streambus connect verify', () => {
   const stage = new Stage()
   const { sql, start, verify } = stage
 

@@ -22,7 +22,7 @@ describe("the PostgreSQL connector's healing", () => {
     expect(code, stdout + stderr).to.equal(0)
   }
 
-  it('names the right table when a parent and its child have the same row, and no key (long)', async () => {
+  it('names the right table when a parent and its child have the same row, and no key', async () => {
     await sql(`CREATE TABLE p (n int); CREATE TABLE c () INHERITS (p);
       ALTER TABLE p REPLICA IDENTITY FULL; ALTER TABLE c REPLICA IDENTITY FULL;
       INSERT INTO p VALUES (1); INSERT INTO c VALUES (1)`)
@@ -57,7 +57,7 @@ describe("the PostgreSQL connector's healing", () => {
     'its slot is gone': () => sql(`SELECT pg_drop_replication_slot('${stage.name}')`),
     'its topic was deleted': () => stage.broker.client.admin().deleteTopic(topic()),
   })) {
-    it(`catches up after ${what} (long)`, async () => {
+    it(`catches up after ${what}`, async () => {
       await start().logs('following')
       await stop()
       const readers = `SELECT FROM pg_replication_slots WHERE slot_name = '${stage.name}' AND active`
@@ -69,7 +69,7 @@ describe("the PostgreSQL connector's healing", () => {
     })
   }
 
-  it('lets writes work while the primary key is dropped, and waits for the next one (long)', async () => {
+  it('lets writes work while the primary key is dropped, and waits for the next one', async () => {
     await start().logs('following')
     await sql(
       "ALTER TABLE items DROP CONSTRAINT items_pkey; INSERT INTO items VALUES (1, 'b'); UPDATE items SET id = 1",
@@ -80,7 +80,7 @@ describe("the PostgreSQL connector's healing", () => {
     expect(stage.worker.stderr).not.to.match(/failed|no longer published/)
   })
 
-  it('keeps streaming when a recopy fails, and waits longer each time (long)', async () => {
+  it('keeps streaming when a recopy fails, and waits longer each time', async () => {
     await sql('CREATE USER reader REPLICATION; GRANT SELECT ON items TO reader; CREATE PUBLICATION own FOR TABLE items')
     await sql('ALTER TABLE items REPLICA IDENTITY FULL')
     const url = stage.postgres.url(stage.name).replace('postgres@', 'reader@')
@@ -97,7 +97,7 @@ describe("the PostgreSQL connector's healing", () => {
     await stage.heal(await reaches('GAP'))
   })
 
-  it('repeats no rows that the topic was told to let expire (long)', async () => {
+  it('repeats no rows that the topic was told to let expire', async () => {
     await stage.broker.client.admin().createTopic({ name: topic(), configs: { 'retention.ms': '1d' } })
     await start().logs('following')
     await stage.broker.client.admin().deleteRecords(topic(), 0, 1)
@@ -107,7 +107,7 @@ describe("the PostgreSQL connector's healing", () => {
     expect(await records()).to.deep.equal([])
   })
 
-  it('deletes no rows of another connector that shares the topic (long)', async () => {
+  it('deletes no rows of another connector that shares the topic', async () => {
     await start().logs('following')
     const other = `${stage.name}other`
     await stage.postgres.query(`CREATE DATABASE ${other}`)
@@ -121,14 +121,14 @@ describe("the PostgreSQL connector's healing", () => {
   })
 
   for (const setting of [{ 'snapshot.mode': 'no_data' }, { 'removed.rows': 'keep' }]) {
-    it(`leaves a gap to a person with ${Object.entries(setting)} (long)`, async () => {
+    it(`leaves a gap to a person with ${Object.entries(setting)}`, async () => {
       await start(setting).logs('following')
       await sql('ALTER TABLE items ADD n int DEFAULT 1')
       expect(await reaches('GAP')).to.contain('. To send what differs, run')
     })
   }
 
-  it("replaces an earlier release's placeholders, and keeps its encoding until that is changed (long)", async () => {
+  it("replaces an earlier release's placeholders, and keeps its encoding until that is changed", async () => {
     await sql(`ALTER TABLE items ADD price numeric(10, 2) DEFAULT 12.5; CREATE PUBLICATION stored FOR TABLE items;
       UPDATE items SET note = (SELECT string_agg(md5(n::text), '') FROM generate_series(1, 200) n)`)
     const after = { id: 1, note: '__debezium_unavailable_value', price: 'BOI=' }
@@ -143,7 +143,7 @@ describe("the PostgreSQL connector's healing", () => {
     await call('DELETE', '')
   })
 
-  it("reports the rows that an earlier release's topic has let expire (long)", async () => {
+  it("reports the rows that an earlier release's topic has let expire", async () => {
     await sql('CREATE PUBLICATION stored FOR TABLE items')
     await stage.broker.client.admin().createTopic({ name: topic() })
     await stage.broker.client.producer().send({ topic: topic(), key: '{"id":1}', value: '{}' })
@@ -153,7 +153,7 @@ describe("the PostgreSQL connector's healing", () => {
     await call('DELETE', '')
   })
 
-  it('continues from records in format 3 (long)', async () => {
+  it('continues from records in format 3', async () => {
     await sql('ALTER TABLE items ADD price numeric(10, 2) DEFAULT 12.5; CREATE PUBLICATION stored FOR TABLE items')
     await stage.broker.client.admin().createTopic({ name: topic(), configs: { 'cleanup.policy': 'compact' } })
     await stage.startStored(3, await stage.broker.client.admin().describeTopic(topic()))

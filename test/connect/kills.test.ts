@@ -11,7 +11,7 @@ import { threeBrokers } from '../kafka/brokers.js'
 import { killPrograms } from '../kafka/program.js'
 import { followNew, TestWorker } from './workers.js'
 
-describe('the PostgreSQL connector under kill -9 (long)', () => {
+describe('the PostgreSQL connector under kill -9', () => {
   let brokers: Awaited<ReturnType<typeof threeBrokers>>
   let postgres: Postgres
   let worker: TestWorker

@@ -5,7 +5,7 @@
 import { expect } from 'chai'
 import { Stage } from './stage.js'
 
-describe("the limit for a slot's log (long)", () => {
+describe("the limit for a slot's log", () => {
   const stage = new Stage({ lacksLogLimit: true })
   const { sql, start, reaches, call } = stage
   const configure = (statement: string) => sql(statement).then(() => sql('SELECT pg_reload_conf()'))

@@ -91,7 +91,7 @@ describe('the PostgreSQL connector', () => {
     await expectRows(items, 'r 1,a')
   })
 
-  it("writes the same values in any of the database's styles, and keeps types that Debezium lacks (long)", async () => {
+  it("writes the same values in any of the database's styles, and keeps types that Debezium lacks", async () => {
     const styles = ["DateStyle = 'German'", "TimeZone = 'Asia/Tokyo'", "bytea_output = 'escape'"]
     await sql(`${styles.map((style) => `ALTER DATABASE ${name} SET ${style};`).join('')}
       ALTER TABLE items ADD t timestamptz DEFAULT '2020-01-02 03:04Z', ADD b bytea DEFAULT 'abc',
@@ -103,7 +103,7 @@ describe('the PostgreSQL connector', () => {
     await expectRows(items, `r ${row}`, `u ${row}`)
   })
 
-  it('moves its slot on while only another table or database is busy (long)', async () => {
+  it('moves its slot on while only another table or database is busy', async () => {
     await start().logs('following')
     for (const database of [name, 'postgres']) {
       await postgres.query('CREATE TABLE busy AS SELECT generate_series(1, 300000)', database)
@@ -116,7 +116,7 @@ describe('the PostgreSQL connector', () => {
     await expectRows(items, 'r 1,a')
   })
 
-  it('reports what its slot retains while it is paused, and drops the slot when it is deleted (long)', async () => {
+  it('reports what its slot retains while it is paused, and drops the slot when it is deleted', async () => {
     await start().logs('following')
     await stop()
     await sql('CREATE TABLE busy AS SELECT generate_series(1, 100000)')
@@ -126,7 +126,7 @@ describe('the PostgreSQL connector', () => {
     expect(await slot()).to.equal(undefined)
   })
 
-  it('reports a slot that PostgreSQL has given up while it is stopped (long)', async () => {
+  it('reports a slot that PostgreSQL has given up while it is stopped', async () => {
     await start().logs('following')
     await stop()
     const configure = (change: string) => sql(`ALTER SYSTEM ${change}`).then(() => sql('SELECT pg_reload_conf()'))
@@ -140,7 +140,7 @@ describe('the PostgreSQL connector', () => {
     await worker.logs('paused: PostgreSQL has given up')
   })
 
-  it("refuses a worker with another file, which would stop this one's connectors (long)", async () => {
+  it("refuses a worker with another file, which would stop this one's connectors", async () => {
     await start().reaches(name, 'RUNNING')
     const other = { 'connector.class': 'postgres', 'database.url': postgres.url(name), tables: 'items' }
     const second = new TestWorker(broker.server, { other }, ['--group', name])
@@ -149,7 +149,7 @@ describe('the PostgreSQL connector', () => {
     expect((await worker.call('GET /connectors')).body).to.deep.equal([name])
   })
 
-  it("is deleted only by force while its slot can't be dropped (long)", async () => {
+  it("is deleted only by force while its slot can't be dropped", async () => {
     await start().logs('following')
     await postgres.query(`ALTER DATABASE ${name} ALLOW_CONNECTIONS false`)
     expect((await call('DELETE', '')).body.message).to.contain('force=true')
@@ -161,7 +161,7 @@ describe('the PostgreSQL connector', () => {
     'past the stored position': "SELECT pg_replication_slot_advance('OWN', pg_current_wal_lsn())",
     'publication own_db': 'DROP PUBLICATION OWN',
   })) {
-    it(`fails with "${trace}" instead of skipping changes, and starts over without its offsets (long)`, async () => {
+    it(`fails with "${trace}" instead of skipping changes, and starts over without its offsets`, async () => {
       await start({ 'recopy.mode': 'manual' }).logs('following')
       await stop()
       await worker.until('the slot is free', async () => !(await slot()).active)
@@ -176,7 +176,7 @@ describe('the PostgreSQL connector', () => {
     })
   }
 
-  it('skips to a position that it is given (long)', async () => {
+  it('skips to a position that it is given', async () => {
     await start({ 'snapshot.mode': 'no_data' }).logs('following')
     await stop()
     await sql("INSERT INTO items VALUES (2, 'skipped')")
@@ -206,7 +206,7 @@ describe('the PostgreSQL connector', () => {
     await expectRows(items, 'c 2,b')
   })
 
-  it('refuses a table without a replica identity, whose updates keep working (long)', async () => {
+  it('refuses a table without a replica identity, whose updates keep working', async () => {
     await sql('CREATE TABLE keyless AS SELECT 1 AS n')
     expect(await start({ tables: 'keyless' }).reaches(name, 'FAILED')).to.contain(
       'ALTER TABLE public.keyless REPLICA IDENTITY',
@@ -225,7 +225,7 @@ describe('the PostgreSQL connector', () => {
     expect(items.map((item) => item.keyText())).to.deep.equal(['{"id":1}', '{"id":2}', '{"number":3}', null])
   })
 
-  it('takes a snapshot of an added table once it exists, and of a recreated one (long)', async () => {
+  it('takes a snapshot of an added table once it exists, and of a recreated one', async () => {
     const parts = await follow('public.parts')
     await start().logs('following')
     await call('PATCH', '/config', { tables: 'items, parts' })
@@ -242,7 +242,7 @@ describe('the PostgreSQL connector', () => {
     await expectRows(items, 'r 1,a', 'c 2,b')
   })
 
-  it('fails at a row that is too large, and delivers it when the topic allows it (long)', async () => {
+  it('fails at a row that is too large, and delivers it when the topic allows it', async () => {
     await broker.client.admin().alterTopicConfig(`${name}.public.items`, { 'max.message.bytes': 1e6 })
     await start().logs('following')
     await sql("INSERT INTO items VALUES (2, 'b'), (3, repeat('x', 3000000))")
@@ -254,7 +254,7 @@ describe('the PostgreSQL connector', () => {
     await expectRows(items, 'r 1,a', 'c 2,b', `c 3,${'x'.repeat(3e6)}`)
   })
 
-  it('fails if a snapshot exceeds snapshot.timeout (long)', async () => {
+  it('fails if a snapshot exceeds snapshot.timeout', async () => {
     await sql(`INSERT INTO items SELECT generate_series(2, 1000), 'a';
       CREATE PUBLICATION own_${name} FOR TABLE items WHERE (md5(repeat(note, 9000000)) <> '')`)
     expect(await start({ 'snapshot.timeout': '1s' }).reaches(name, 'FAILED')).to.contain('took longer than 1s')
@@ -285,7 +285,7 @@ describe('the PostgreSQL connector', () => {
     await worker.logs('messages with the prefix "outer" are skipped; an event has out:TYPE:KEY')
   })
 
-  it('keeps all events of an outbox that is recreated and published in one transaction (long)', async () => {
+  it('keeps all events of an outbox that is recreated and published in one transaction', async () => {
     const create = 'CREATE TABLE box (aggregatetype text, aggregateid text, payload text PRIMARY KEY);'
     const insert = (payload: string) => `INSERT INTO box VALUES ('event', 'k', '${payload}');`
     const events = await follow('event')
@@ -298,7 +298,7 @@ describe('the PostgreSQL connector', () => {
     expect(events.map((event) => event.text())).to.deep.equal(['a', 'b', 'c'])
   })
 
-  it('logs in over TLS as a user who may only read, and keeps to the published columns and rows (long)', async () => {
+  it('logs in over TLS as a user who may only read, and keeps to the published columns and rows', async () => {
     const authority = await Authority.make()
     const { cert, key } = await authority.issue()
     const rules = 'hostssl all reader 127.0.0.1/32 scram-sha-256\nhost all postgres 127.0.0.1/32 trust\n'
@@ -323,7 +323,7 @@ describe('the PostgreSQL connector', () => {
     expect(await sql('SELECT pubname FROM pg_publication')).to.deep.equal([{ pubname: 'few' }])
   })
 
-  it('writes events to at most 1,000 topics, and the rest to one more (long)', async () => {
+  it('writes events to at most 1,000 topics, and the rest to one more', async () => {
     await start({ 'outbox.messages': 'out' }).logs('following')
     await sql("SELECT pg_logical_emit_message(true, 'out:' || n, '') FROM generate_series(1, 1001) n")
     await worker.logs(`${name}.1001 would exceed 1000 topics`)

@@ -32,7 +32,7 @@ describe('the PostgreSQL connector at a TRUNCATE', () => {
     expect(stage.worker.stderr).not.to.match(/gap|comparing/)
   })
 
-  it('empties partitioned and keyless tables in one statement (long)', async () => {
+  it('empties partitioned and keyless tables in one statement', async () => {
     await sql(`CREATE TABLE t (id int PRIMARY KEY) PARTITION BY RANGE (id); CREATE TABLE t0 PARTITION OF t DEFAULT;
       CREATE TABLE bag (n int); ALTER TABLE bag REPLICA IDENTITY FULL;
       INSERT INTO t VALUES (1); INSERT INTO bag VALUES (1), (1)`)
@@ -45,7 +45,7 @@ describe('the PostgreSQL connector at a TRUNCATE', () => {
     expect(bag.slice(6)).to.deep.equal(['c undefined - 1,3'])
   })
 
-  it('keeps the rows of a child that was not truncated (long)', async () => {
+  it('keeps the rows of a child that was not truncated', async () => {
     await sql("CREATE TABLE child (PRIMARY KEY (id)) INHERITS (items); INSERT INTO child VALUES (2, 'b')")
     await start().logs('following')
     await sql('TRUNCATE ONLY items')
@@ -53,14 +53,14 @@ describe('the PostgreSQL connector at a TRUNCATE', () => {
     expect((await records('items', 3)).slice(2)).to.deep.equal(['d id:1 1,a -'])
   })
 
-  it('leaves a gap with recopy.mode: manual (long)', async () => {
+  it('leaves a gap with recopy.mode: manual', async () => {
     await start({ 'recopy.mode': 'manual' }).logs('following')
     await sql("TRUNCATE items; INSERT INTO items VALUES (2, 'b')")
     expect(await stage.reaches('GAP')).to.contain('items was truncated')
     expect(await records('items', 2)).to.deep.equal(['r id:1 - 1,a', 'c id:2 - 2,b'])
   })
 
-  it('keeps streaming, with a gap, if it has no room for the rows of the topic (long)', async () => {
+  it('keeps streaming, with a gap, if it has no room for the rows of the topic', async () => {
     await sql("UPDATE items SET note = repeat('x', 40000)")
     await start({}, { TMPDIR: '/dev/null' }).logs('following')
     await sql("TRUNCATE items; INSERT INTO items VALUES (2, 'b')")
@@ -69,7 +69,7 @@ describe('the PostgreSQL connector at a TRUNCATE', () => {
     expect(stage.worker.stderr).to.contain("have failed: the comparison can't write to /dev/null")
   })
 
-  it('counts no row twice if the worker is killed between two parts of the deletions (long)', async () => {
+  it('counts no row twice if the worker is killed between two parts of the deletions', async () => {
     const rowCount = 40_000
     const load = `INSERT INTO items SELECT n, repeat('x', 300) FROM generate_series(1, ${rowCount}) n`
     await sql(`DELETE FROM items; ${load}`)

@@ -70,13 +70,13 @@ describe("the PostgreSQL connector's rows", function () {
       expect(Object.values(record.json().after).slice(1)).to.deep.equal(values.map((one) => one.at(-1)))
   })
 
-  it('may be larger than a topic takes by default (long)', async () => {
+  it('may be larger than a topic takes by default', async () => {
     await start().logs('following')
     await sql("UPDATE items SET note = repeat('x', 6000000); UPDATE items SET id = 1")
     expect((await stage.records('items', 3))[2]).to.have.length.above(12e6)
   })
 
-  it('have large values in a new partition too, before and after its identity is set (long)', async () => {
+  it('have large values in a new partition too, before and after its identity is set', async () => {
     await sql(`${articles} PARTITION BY RANGE (id)`)
     await start({ tables: 't' }).logs('following')
     await sql(`CREATE TABLE t0 PARTITION OF t DEFAULT; ${insert(1)}; UPDATE t SET views = 1`)
@@ -85,7 +85,7 @@ describe("the PostgreSQL connector's rows", function () {
     expect(await records(3)).to.deep.equal(['c id:1 - 1,0,large', 'u id:1 - 1,1,large', 'u id:1 1,1,large 1,2,large'])
   })
 
-  it('wait for a busy table without holding up its writes (long)', async () => {
+  it('wait for a busy table without holding up its writes', async () => {
     await sql(articles)
     const reader = new pg.Client(stage.postgres.url(stage.name))
     await reader.connect()
@@ -102,7 +102,7 @@ describe("the PostgreSQL connector's rows", function () {
     'Make its key the primary key': `ALTER TABLE t DROP CONSTRAINT t_pkey, ADD CONSTRAINT own UNIQUE (id);
       ALTER TABLE t REPLICA IDENTITY USING INDEX own`,
   })) {
-    it(`are refused with "${fix}", or read from the table on request (long)`, async () => {
+    it(`are refused with "${fix}", or read from the table on request`, async () => {
       await sql(`${articles}; ${insert(1)}; ${setup}`)
       start({ tables: 'items, t' })
       expect(await reaches('FAILED')).to.contain(fix)
@@ -114,7 +114,7 @@ describe("the PostgreSQL connector's rows", function () {
     })
   }
 
-  it("are refused with the statement if the user doesn't own the table (long)", async () => {
+  it("are refused with the statement if the user doesn't own the table", async () => {
     await sql('CREATE USER reader REPLICATION; GRANT SELECT ON items TO reader; CREATE PUBLICATION own FOR TABLE items')
     start({ 'database.url': stage.postgres.url(stage.name).replace('postgres@', 'reader@'), 'publication.name': 'own' })
     await sql(/Run (ALTER .* FULL)\./.exec(await reaches('FAILED'))[1])
@@ -122,7 +122,7 @@ describe("the PostgreSQL connector's rows", function () {
     await reaches('RUNNING')
   })
 
-  it('are marked if read from the table, and left out or a gap if that is too late (long)', async () => {
+  it('are marked if read from the table, and left out or a gap if that is too late', async () => {
     await sql(`${articles}; ${insert(1)}; ${insert(2)}; ${insert(3)}`)
     const found = await followNew(stage.broker.client, `${stage.name}.public.t`)
     await start({ tables: 't', 'replica.identity': 'keep' }).logs('following')
@@ -140,7 +140,7 @@ describe("the PostgreSQL connector's rows", function () {
     expect((await records(8)).at(-1)).to.equal('u id:1 1,1,large 1,2')
   })
 
-  it('are read from the table only when their transaction is visible there (long)', async () => {
+  it('are read from the table only when their transaction is visible there', async () => {
     const configure = (change: string) => sql(`ALTER SYSTEM ${change}`).then(() => sql('SELECT pg_reload_conf()'))
     const has = async (condition: string) => (await sql(`SELECT FROM pg_stat_activity WHERE ${condition}`)).length > 0
     await sql(articles)
@@ -156,7 +156,7 @@ describe("the PostgreSQL connector's rows", function () {
     expect(await records(2)).to.deep.equal(['c id:1 - 1,0,large', 'u id:1 - 1,1,large'])
   })
 
-  it("don't go into a topic whose records may have another encoding (long)", async () => {
+  it("don't go into a topic whose records may have another encoding", async () => {
     await sql('ALTER TABLE items ADD price numeric(10, 2) DEFAULT 12.5')
     const topic = `${stage.name}.public.items`
     await stage.broker.client.admin().createTopic({ name: topic })

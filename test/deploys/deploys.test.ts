@@ -97,7 +97,6 @@ describe('deploys under load', () => {
   }
 
   for (const [name, way] of Object.entries(ways)) {
-    it(`repeat no job and cost no attempt: twice by ${name}`, () => deploy(way, 2))
-    it(`repeat no job and cost no attempt: 50 times by ${name} (long)`, () => deploy(way, 50))
+    it(`repeat no job and cost no attempt: 50 times by ${name}`, () => deploy(way, 50))
   }
 })

@@ -47,7 +47,7 @@ function isNotContradicted(line: string, _index: number, lines: string[]): boole
   return !line.endsWith('+null') || !lines.some((other) => other !== line && other.startsWith(line.slice(0, -4)))
 }
 
-describe('a flow beside Kafka Streams (long)', function () {
+describe('a flow beside Kafka Streams', function () {
   this.timeout(400_000)
   const seed = seedOfRun()
   const random = new Random(seed)

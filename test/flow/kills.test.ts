@@ -19,7 +19,7 @@ const partitions = 6
 const rounds = process.env['STREAMBUS_LONG'] ? 10 : 3
 const patienceMs = 90_000
 
-describe('a flow on three brokers (long)', function () {
+describe('a flow on three brokers', function () {
   this.timeout(rounds * 120_000)
   let cluster: LocalCluster
   let client: Client

@@ -11,7 +11,7 @@ import { endAll, isRunning, runTool, Said, start } from '../../bench/support/pro
 import { temporaryFolder } from '../support/temporary-folder.js'
 import { until } from '../support/until.js'
 
-describe('the example with orders (long)', () => {
+describe('the example with orders', () => {
   let browser: Browser
   let folder: string
 

@@ -46,7 +46,7 @@ async function valuesOf<Key>(topic: TypedTopic<unknown, Key>): Promise<unknown[]
   return values
 }
 
-describe('schema codecs (long)', () => {
+describe('schema codecs', () => {
   const at = new OneBroker()
   const registry = () => schemaRegistry(at.client)
   const topicOf = <Value>(value: Codec<Value>, name = 'in') => at.client.topic(name, { value })

@@ -327,7 +327,7 @@ describe('access on Kafka and on StreamBus', () => {
     expect(await list('wrong')).to.include('tool ended with 1')
   })
 
-  it("is edited and read back by Sarama's admin client (long)", async function () {
+  it("is edited and read back by Sarama's admin client", async function () {
     skipWithout(this, 'go')
     const before = await stateOf(roots[1])
     const printed = await run([...(await adminInSarama.build()), addresses[1], rootToken])

@@ -60,7 +60,7 @@ async function compactState(): Promise<number> {
   return compacted.length
 }
 
-describe('Kafka Connect (long)', () => {
+describe('Kafka Connect', () => {
   const workers: { program: Program; url: string }[] = []
   const lines: string[] = []
   const fileOf = (name: string) => `${brokers.cluster.folder}/${name}`
@@ -123,7 +123,7 @@ describe('Kafka Connect (long)', () => {
   })
 })
 
-describe('Kafka Streams (long)', () => {
+describe('Kafka Streams', () => {
   const words = 'the quick brown fox jumps over a lazy dog'.split(' ')
   const instances: Program[] = []
   let started = 0

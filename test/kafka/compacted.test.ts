@@ -13,7 +13,7 @@ import { createTopics, Team } from './shop.js'
 const topic = 'orders'
 const orders = ['first', 'second', 'third']
 
-describe('Kafka clients on a compacted topic (long)', () => {
+describe('Kafka clients on a compacted topic', () => {
   let brokers: KafkaBrokers
 
   before(async () => {

@@ -73,7 +73,7 @@ describe('the answers of Kafka and of StreamBus', () => {
     expect(unused, 'differences that the table lists, but that are gone').to.deep.equal([])
   })
 
-  it('differ only as the table says, with ten more seeds (long)', async () => {
+  it('differ only as the table says, with ten more seeds', async () => {
     const seed = seedOfRun()
     const rounds = Array.from({ length: 10 }, (_, index) => ({ seed: seed + 1 + index, versions: 'mixed' as const }))
     await expectListed(seed, rounds, 'more seeds')
@@ -94,8 +94,7 @@ describe('the answers of Kafka and of StreamBus', () => {
   it("cost Java's share consumer no good record if it accepts, releases, rejects or closes on a bad one", () =>
     expectGoodRecordsDone('accept', 'release', 'reject', 'close'))
 
-  it("cost Java's share consumer no good record if a bad one kills it (long)", () => expectGoodRecordsDone('kill'))
+  it("cost Java's share consumer no good record if a bad one kills it", () => expectGoodRecordsDone('kill'))
 
-  it("cost Java's share consumer no good record if it hangs on a bad one (long)", () =>
-    expectGoodRecordsDone('timeout'))
+  it("cost Java's share consumer no good record if it hangs on a bad one", () => expectGoodRecordsDone('timeout'))
 })

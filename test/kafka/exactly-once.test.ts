@@ -64,7 +64,7 @@ async function underFire(programs: readonly Supervised[], write: () => Promise<u
   await Promise.all([keepWriting(), harm().finally(() => (isOver = true))])
 }
 
-describe("transactions of Kafka's clients (long)", () => {
+describe("transactions of Kafka's clients", () => {
   const running = new Map<string, Supervised>()
   const orders: string[] = []
   const copyOf = async (topic: string) => (await consumeAll(brokers.client, { topic })).map(({ value }) => value!)
@@ -99,7 +99,7 @@ describe("transactions of Kafka's clients (long)", () => {
   }
 })
 
-describe('Kafka Streams with exactly_once_v2 (long)', () => {
+describe('Kafka Streams with exactly_once_v2', () => {
   const words = 'the quick brown fox jumps over a lazy dog'.split(' ')
   const instances: Supervised[] = []
 

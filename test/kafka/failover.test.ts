@@ -27,7 +27,7 @@ describe('Kafka clients on a cluster', () =>
     ['kcat', examples.kcat],
   ]))
 
-describe('more Kafka clients on a cluster (long)', () =>
+describe('more Kafka clients on a cluster', () =>
   testPairs([
     ['franz-go', examples.franzGo],
     ['kafka-go', examples.kafkaGo],

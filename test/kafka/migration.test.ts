@@ -10,7 +10,7 @@ import { examples, withKip848 } from './examples.js'
 import { skipWithout } from './program.js'
 import { createTopics, placeOrders, Team } from './shop.js'
 
-describe('a running group of Java consumers (long)', () => {
+describe('a running group of Java consumers', () => {
   let brokers: KafkaBrokers
   let team: Team
   const orders: string[] = []

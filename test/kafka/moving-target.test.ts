@@ -14,7 +14,7 @@ import { seedOfRun, withSeedAsync } from '../../bench/support/random.js'
 
 const config = { kafkaPort: 0, shards: 1, pinShards: false, journalMemoryBytes: 16 << 20, diskReserveBytes: 0 }
 
-describe('a migration whose target is killed (long)', () => {
+describe('a migration whose target is killed', () => {
   const cleanUps: (() => unknown)[] = []
   afterEach(async () => {
     for (const cleanUp of cleanUps.splice(0).reverse()) await cleanUp()

@@ -22,7 +22,7 @@ import { RealKafka } from './real-kafka.js'
 
 const page = 'docs/kafka/migration.md'
 
-describe('moving from Kafka and back (long)', function () {
+describe('moving from Kafka and back', function () {
   this.timeout(900_000)
   let kafka: RealKafka
   let brokers: KafkaBrokers

@@ -45,7 +45,7 @@ describe('kafka-python, which can hang after an empty first assignment', () => {
   }
 })
 
-describe('the quirks of Kafka libraries (long)', () => {
+describe('the quirks of Kafka libraries', () => {
   let brokers: KafkaBrokers | undefined
   let kafka: RealKafka | undefined
 

@@ -14,7 +14,7 @@ import { coordinatorOf } from './shop.js'
 const partitionCount = 3
 
 describe('share consumers in Java', () => testWorkers(shareWorkers.Java))
-describe('share consumers in confluent-kafka (long)', () => testWorkers(shareWorkers['confluent-kafka']))
+describe('share consumers in confluent-kafka', () => testWorkers(shareWorkers['confluent-kafka']))
 
 function testWorkers(example: Example): void {
   const name = 'jobs'
@@ -123,7 +123,7 @@ function testWorkers(example: Example): void {
   })
 }
 
-describe("franz-go's own tests of share groups (long)", () => {
+describe("franz-go's own tests of share groups", () => {
   let brokers: KafkaBrokers
 
   after(() => brokers?.close())

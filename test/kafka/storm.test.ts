@@ -111,7 +111,7 @@ describe('a rebalance storm', () => {
 
   it(`keeps serving others while ${memberCount} joins wait`, joinBehindSlowMember)
 
-  it('settles after members have come, left and crashed, and drops none of the others (long)', async () => {
+  it('settles after members have come, left and crashed, and drops none of the others', async () => {
     if (members.size === 0) await joinBehindSlowMember()
     for (const member of [...members].slice(0, 200)) {
       members.delete(member)

@@ -112,7 +112,7 @@ describe('a destructive command without a terminal', () => {
     expect((await one.admin.countRecords('orders')).records).to.equal(30)
   })
 
-  it('asks before a shorter backupRetentionMs deletes points (long)', async () => {
+  it('asks before a shorter backupRetentionMs deletes points', async () => {
     const { timeMs } = (await one.manage('list')).points.at(-1)
     await done('broker config set backupRetentionMs=1d')
     await until('a point is older than the least retention', () => Date.now() > timeMs + 10_000)

@@ -8,7 +8,7 @@ import { avroValue, BareRegistry, order, record, textOf } from '../support/schem
 import { until } from '../support/until.js'
 import { startLocalCluster } from '../support/test-clusters.js'
 
-describe('the registry of a cluster (long)', () => {
+describe('the registry of a cluster', () => {
   let cluster: LocalCluster
   let registries: BareRegistry[]
 

@@ -55,7 +55,7 @@ function compareWithBuf(folder: string, ...paths: string[]): number {
   return imports.length
 }
 
-describe('schemas, as others judge them (long)', () => {
+describe('schemas, as others judge them', () => {
   it("agrees with Apache Avro's verdicts", async () => {
     const cases = JSON.parse(await python('avro_verdicts'))
     expect(cases).to.have.length(131)

@@ -11,7 +11,7 @@ import { KafkaFixture } from '../support/kafka-fixture.js'
 import { BareRegistry, order } from '../support/schema-fixture.js'
 import { python, serializers } from './python.js'
 
-describe("Confluent's serializers (long)", function () {
+describe("Confluent's serializers", function () {
   this.timeout(400_000)
   let fixture: KafkaFixture
   let client: Client

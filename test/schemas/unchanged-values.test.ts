@@ -30,7 +30,7 @@ interface Case {
   readonly codec: Codec<any>
 }
 
-describe('values in the schema codecs (long)', function () {
+describe('values in the schema codecs', function () {
   this.timeout(400_000)
   const at = new OneBroker()
   const url = () => new BareRegistry(at.broker.port).url

@@ -71,7 +71,6 @@ const scenarios = {
   "finishes a group's records when it is closed, or leaves them at the limit": closedConsumer,
 }
 
-/** These mostly wait, so ordinary runs leave them out. */
 const lockScenarios = {
   "renews its locks in a queue, and gets a killed worker's job": killedWorker,
   'works on a queue while each broker is killed': jobsThroughFailovers,

@@ -9,7 +9,7 @@ import { newTrace } from '../support/tracing.js'
 import { until } from '../support/until.js'
 import { type Collector, startCollector } from './collector.js'
 
-describe("a gRPC call's traceparent (long)", () => {
+describe("a gRPC call's traceparent", () => {
   const name = { path: 'jobs/1' }
   let collector: Collector
   let fixture: KafkaFixture

@@ -19,7 +19,7 @@ const gzip: BatchOptions = { codec: 1, compress: (_, bytes, start, end) => gzipS
 const outcomeOf = ({ attributes }: SeenSpan): unknown =>
   attributes['messaging.streambus.offset'] ?? attributes['error.type']
 
-describe('spans at the collector (long)', () => {
+describe('spans at the collector', () => {
   let collector: Collector
   let fixture: KafkaFixture
   let client: Client
