@@ -81,7 +81,7 @@ function Deletions({ title, list, actionOf }: DeletionsProps): JSX.Element {
 }
 
 function Points({ list, mayRestore }: { list: PointList; mayRestore: boolean }): JSX.Element {
-  const { points, named, count, deleted, replaced = [] } = list
+  const { points, named, count, deleted, replaced } = list
   const all = [...new Map([...points, ...named].map((point) => [point.number, point])).values()]
   const nameOf = (number: number): string => named.flatMap((one) => (one.number === number ? one.name : [])).join(', ')
   const buttonOf = ({ name, point }: ListedDeletion, as?: string): ComponentChildren =>

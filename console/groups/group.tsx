@@ -54,7 +54,7 @@ const memberName = ({ instanceId, clientName, memberId }: GroupMember) =>
   instanceId || `${clientName} ${memberTag(memberId)}`.trim()
 
 /** Kafka clients don't report their progress. */
-function progressText({ protocol = 'streambus', idleMs }: GroupMember) {
+function progressText({ protocol, idleMs }: GroupMember) {
   if (protocol !== 'streambus') return 'not reported'
   return idleMs === 0 ? 'waits' : spanText(idleMs)
 }

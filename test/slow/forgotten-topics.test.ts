@@ -120,7 +120,7 @@ describe('deleted topics', () => {
   /** Topics come and go for a while; what is kept is there after each kill. */
   async function killedRound(random: Random, round: number, kept: string[]): Promise<void> {
     const { testHooks, ...config } = options(random.pick([5, 50, 300]))
-    const program = [`${import.meta.dirname}/../support/hooked-broker-main.js`, JSON.stringify(testHooks)]
+    const program = [join(import.meta.dirname, '../support/hooked-broker-main.js'), JSON.stringify(testHooks)]
     const child = await startBrokerProcess(config, { program })
     const client = await connect({ server: child.server })
     if (kept.length > 0) expect(await valuesOf(client, 'kept')).to.deep.equal(kept)

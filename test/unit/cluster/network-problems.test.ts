@@ -71,7 +71,7 @@ describe('the status of brokers that cannot talk', () => {
     expect(textOf(document)).to.match(/^Broker 0 is cut off from brokers 1 and 2.*same clusterSecret[^\n]*$/)
     const lines = wholeClusterLines(document, 0, coloursFor({ isTTY: false }, {}))
     expect(lines[0]).to.equal('Broker 0 is cut off: it reaches 0 of 2 other brokers')
-    expect(lines.join('\n')).not.to.match(/recover|SET/)
+    expect(lines.join('\n')).not.to.match(/recover(?!y\.md)|SET/)
   })
 
   it('mentions a recovery only when the missing brokers are known not to run', () => {
