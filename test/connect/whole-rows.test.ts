@@ -4,6 +4,9 @@
  */
 import { expect } from 'chai'
 import pg from 'pg'
+import { Manager } from '#src/tools/connect/manager.js'
+import { verifyTable } from '#src/tools/connect/postgres/verify.js'
+import { Store } from '#src/tools/connect/store.js'
 import { untilCount } from '../engines/under-load.js'
 import { skipWithoutPostgres, Stage } from './stage.js'
 import { followNew } from './workers.js'
@@ -20,6 +23,7 @@ describe("the PostgreSQL connector's rows", function () {
   // A smaller journal would lower the limit for a batch.
   const stage = new Stage({}, { journalMemoryBytes: 128 << 20 })
   const { sql, start, reaches, call } = stage
+  const configure = (change: string) => sql(`ALTER SYSTEM ${change}`).then(() => sql('SELECT pg_reload_conf()'))
   const configsOf = async (table: string) =>
     (await stage.broker.client.admin().describeTopic(`${stage.name}.public.${table}`)).configs
   const identityOf = async (table: string) =>
@@ -140,8 +144,33 @@ describe("the PostgreSQL connector's rows", function () {
     expect((await records(8)).at(-1)).to.equal('u id:1 1,1,large 1,2')
   })
 
+  it("aren't a difference for verify if they change between its snapshot and that read", async () => {
+    await sql(`${articles}; ${[1, 2, 3, 4].map(insert).join(';')}`)
+    await start({ tables: 't', 'replica.identity': 'keep' }).logs('following')
+    const { client } = stage.broker
+    await client.producer().send({ topic: `${stage.name}.public.t`, key: '{"id":4}', value: null })
+    const allowed = { configs: [], variables: [], hosts: ['127.0.0.1'] }
+    const manager = new Manager({ id: 'test', store: await Store.open(client, stage.name), allowed, log() {} })
+    await configure("SET wal_writer_delay = '10s'")
+    stage.worker.child.kill('SIGSTOP')
+    await sql('UPDATE t SET views = 1 WHERE id < 3; UPDATE t SET id = 5 WHERE id = 3')
+    const [found, tableRead] = [[], Promise.withResolvers<void>()]
+    const verifying = manager.withTask(stage.name, (_, task) =>
+      verifyTable(task, 'public.t', {
+        onStep: (step) => step() === 'waiting for the connector to catch up' && tableRead.resolve(),
+        onDifference: (kind, { key, columns }) => found.push([kind, key, ...columns].join(' ')),
+      }),
+    )
+    await Promise.race([tableRead.promise, verifying])
+    // The worker sees this in the table at once, but in the stream only when the log is flushed.
+    await sql(`SET synchronous_commit = off;
+      DELETE FROM t WHERE id IN (1, 5); UPDATE t SET body = ${largeSql('new')} WHERE id = 2`)
+    stage.worker.child.kill('SIGCONT')
+    await verifying.finally(() => configure('RESET wal_writer_delay'))
+    expect(found).to.deep.equal(['missing {"id":4}'])
+  })
+
   it('are read from the table only when their transaction is visible there', async () => {
-    const configure = (change: string) => sql(`ALTER SYSTEM ${change}`).then(() => sql('SELECT pg_reload_conf()'))
     const has = async (condition: string) => (await sql(`SELECT FROM pg_stat_activity WHERE ${condition}`)).length > 0
     await sql(articles)
     await start({ tables: 't', 'replica.identity': 'keep' }).logs('following')

@@ -325,9 +325,9 @@ export class History {
       for (; !isOver; await delay(30)) await this.run(table.write())
     }
     const keys: unknown[] = []
-    const listener = { onStep() {}, onDifference: (kind, { key, columns }) => keys.push([kind, key, columns]) }
+    const onDifference = (kind, { key, columns, inTable, inTopic }) => keys.push([kind, key, columns, inTable, inTopic])
     const verifying = this.stage.manager.withTask(this.name, (_, task) =>
-      verifyTable(task, `public.${table.name}`, listener),
+      verifyTable(task, `public.${table.name}`, { onStep() {}, onDifference }),
     )
     await Promise.all([writing(), verifying.finally(() => (isOver = true))])
     return keys.length === 0 ? undefined : `${table.name}: ${JSON.stringify(keys.slice(0, 3))}`

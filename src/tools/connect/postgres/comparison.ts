@@ -24,6 +24,8 @@ export interface Difference {
   readonly columns: readonly string[]
   /** The rows differ only in columns that the table has dropped. */
   readonly isMinor: boolean
+  /** The topic has a change of this key that doesn't count; see TopicChoice. */
+  readonly isOutdated: boolean
   readonly format: TableFormat
 }
 
@@ -50,6 +52,7 @@ interface Entry {
   inTopic?: string | undefined
   partition?: string
   timestampMs?: number
+  isOutdated?: boolean
   /** For a row without a key: how many more the topic has than the table. */
   surplus: number
 }
@@ -171,7 +174,7 @@ export class Comparison {
     }
     const transactionId = source.get('"txId"') ?? 'null'
     state.isCounted = counts?.(record, transactionId === 'null' ? null : Number(transactionId)) ?? true
-    if (!state.isCounted) return []
+    if (!state.isCounted) return key === null ? [] : [`${key}\tlater`]
     const [table, lsn] = [`${source.get('"schema"')}.${source.get('"table"')}`, Number(source.get('"lsn"'))]
     if (op === '"t"') {
       if (!this.isTruncated(table, { timestampMs, lsn })) this.truncations.set(table, { timestampMs, lsn })
@@ -203,6 +206,8 @@ export class Comparison {
     entries.set(key, entry)
     if (kind === 'row') {
       Object.assign(entry, { inTable: json, format: this.formats[Number(place)], surplus: entry.surplus - 1 })
+    } else if (kind === 'later') {
+      entry.isOutdated = true
     } else if (kind === 'more' || kind === 'less') {
       entry.surplus += kind === 'more' ? 1 : -1
       entry.inTopic = json
@@ -214,9 +219,9 @@ export class Comparison {
 
   private *differencesOf(
     key: string,
-    { inTable, inTopic, surplus, format = this.formats[0]! }: Entry,
+    { inTable, inTopic, surplus, isOutdated = false, format = this.formats[0]! }: Entry,
   ): Generator<Difference> {
-    const plain = { key, inTable, inTopic, columns: [], isMinor: false, format }
+    const plain = { key, inTable, inTopic, columns: [], isMinor: false, isOutdated, format }
     if (key[0] === '=') {
       const own = this.formats[Number.parseInt(key.slice(1), 10)]!
       const one = surplus > 0 ? { inTable: undefined } : { inTopic: undefined, inTable: inTable ?? inTopic }

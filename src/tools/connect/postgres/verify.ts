@@ -4,15 +4,19 @@
  *
  * The table is read at one snapshot. Once the connector has passed that, the topic is replayed without the transactions
  * that the snapshot didn't see.
+ *
+ * An update whose large values the connector reads from the table can depend on such a transaction: it gets the newer
+ * values, or is skipped if the row is gone. So in a table with large values, keys with later changes aren't judged.
  */
 import { setTimeout as delay } from 'node:timers/promises'
 import { failure, type Task } from '../connector.js'
 import { patiently } from '../store.js'
 import { Comparison, type Difference } from './comparison.js'
 import { select, withDatabase } from './database.js'
+import { hasLargeValues } from './large-values.js'
 import { lsnOf } from './pgoutput.js'
 import { familyOf, type FollowedTable, type Position, settingsAt } from './position.js'
-import { readShapes } from './shape.js'
+import { leavesOf, readShapes } from './shape.js'
 import { primaryOf } from './slot.js'
 import { beginSnapshot, visibilityOf } from './table-rows.js'
 
@@ -78,6 +82,12 @@ async function untilPosition(
   }
 }
 
+function untilPassed(task: Task, sqlName: string, lsn: string): Promise<Position> {
+  return untilPosition(task, sqlName, (family, position) =>
+    family.every(({ behind = position, copy }) => copy !== undefined || lsnOf(behind.lsn) >= lsnOf(lsn)),
+  )
+}
+
 async function compare(
   task: Task,
   stored: Position,
@@ -89,7 +99,7 @@ async function compare(
   let comparison: Comparison | undefined
   try {
     listener.onStep(() => comparison?.progress ?? 'waiting for open transactions')
-    const [lsn, isVisible] = await withDatabase(task, async (database) => {
+    const [lsn, isVisible, mayReread] = await withDatabase(task, async (database) => {
       const { source } = await primaryOf(database)
       if (source !== stored.source)
         throw failure(
@@ -102,14 +112,17 @@ async function compare(
       if (!shapes.has(ids[0]!)) throw new Error(`there is no table ${sqlName}, or it was replaced just now`)
       const [seen] = await select<{ text: string }>(database, 'SELECT pg_current_snapshot()::text AS text')
       const members = family.flatMap((table) => (shapes.has(table.id) ? { table, shape: shapes.get(table.id)! } : []))
+      const leafIds = members.flatMap(({ shape }) => leavesOf(shape).map(({ id }) => id))
+      const mayReread = await hasLargeValues(database, leafIds)
       comparison = new Comparison(task, members)
       await comparison.readTables(database)
-      return [lsn, visibilityOf(seen!.text)] as const
+      return [lsn, visibilityOf(seen!.text), mayReread] as const
     })
     listener.onStep(() => 'waiting for the connector to catch up')
-    await untilPosition(task, sqlName, (now, position) =>
-      now.every(({ behind = position, copy }) => copy !== undefined || lsnOf(behind.lsn) >= lsnOf(lsn)),
-    )
+    await untilPassed(task, sqlName, lsn)
+    // The topic must also have every change that the connector may have seen in the table by now.
+    if (mayReread)
+      await untilPassed(task, sqlName, await withDatabase(task, (database) => beginSnapshot(database, task)))
     listener.onStep(() => comparison!.progress)
     await comparison!.readTopic({
       counts({ partition, offset }, transactionId) {
@@ -123,7 +136,7 @@ async function compare(
     const isTrimmed = partitions.some(({ logStartOffset }) => logStartOffset > 0)
     const counts = { missing: 0, extra: 0, changed: 0, oversized: oversizedCount, foreign: foreignCount }
     for await (const difference of comparison!.differences()) {
-      if (difference.isMinor) continue
+      if (difference.isMinor || (mayReread && difference.isOutdated)) continue
       const kind = difference.inTopic === undefined ? 'missing' : difference.inTable === undefined ? 'extra' : 'changed'
       counts[kind]++
       listener.onDifference(kind, difference)
