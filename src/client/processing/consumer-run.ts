@@ -14,7 +14,14 @@ import type { Platform } from '../platform/platform.js'
 import { abortable } from '../waiter.js'
 import type { ConsumerOptions } from '../consumer-options.js'
 import { warn } from './consumer-driver.js'
-import { type DeadLetterClient, DeadLetters, isDeadLetter, sentBack, type SentBackRecord } from './dead-letters.js'
+import {
+  type DeadLetterClient,
+  DeadLetters,
+  isDeadLetter,
+  prepareLetterTopic,
+  sentBack,
+  type SentBackRecord,
+} from './dead-letters.js'
 import { reasonOf } from './failure-reason.js'
 import { HandlerCalls } from './handler-calls.js'
 import { KeyOrder } from './key-order.js'
@@ -127,7 +134,7 @@ export class ConsumerRun {
 
   private async prepareDeadLetters(): Promise<void> {
     if (this.deadLetters === undefined) return
-    await this.deadLetters.prepare()
+    await prepareLetterTopic(this.consumer.client, this.deadLetters.topic)
     // Part of a batch can't be sent back, and manual commits cover only the first topic.
     const takesBack =
       this.options.eachRecord !== undefined && (this.consumer.options.commit ?? 'finished') === 'finished'

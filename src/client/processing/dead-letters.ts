@@ -43,6 +43,12 @@ export interface DeadLetterClient {
   admin(): { createTopic(topic: NewTopic): Promise<unknown> }
 }
 
+/** Creates the topic if it is missing, rather than waiting for the first record to fail. */
+export async function prepareLetterTopic(client: DeadLetterClient, name: string): Promise<void> {
+  await client.admin().createTopic({ name, ifNotExists: true, configs: letterTopicConfigs })
+  await keepRecords(client.connection, name)
+}
+
 export class DeadLetters {
   readonly topic: string
   private readonly client: DeadLetterClient
@@ -53,12 +59,6 @@ export class DeadLetters {
     this.client = client
     this.topic = topic
     this.group = group
-  }
-
-  /** Creates the topic if it is missing, rather than waiting for the first record to fail. */
-  async prepare(): Promise<void> {
-    await this.client.admin().createTopic({ name: this.topic, ifNotExists: true, configs: letterTopicConfigs })
-    await keepRecords(this.client.connection, this.topic)
   }
 
   /** Resolves when the letters are stored. One that the topic refuses for its content is stored without that. */

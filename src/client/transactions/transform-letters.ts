@@ -11,7 +11,7 @@ import type { ConsumedRecord } from '../consumed-record.js'
 import { warn } from '../processing/consumer-driver.js'
 import type { RunConsumer } from '../processing/consumer-run.js'
 import { DeadLetterWarnings } from '../processing/dead-letter-warnings.js'
-import { deadLetterOf, DeadLetters, fitted, sentBack } from '../processing/dead-letters.js'
+import { deadLetterOf, type DeadLetters, fitted, prepareLetterTopic, sentBack } from '../processing/dead-letters.js'
 import { checkDeadLetterTopic } from '../processing/run-options.js'
 import type { ProducerRecord } from '../producer-options.js'
 import { type BytesLike, bytesOrNull, headerPairs } from '../text-bytes.js'
@@ -24,7 +24,7 @@ const placeOf = ({ topic, partition, offset }: ConsumedRecord): string => `${top
 
 export class TransformLetters {
   private readonly consumer: RunConsumer
-  private readonly letters: DeadLetters
+  private readonly letters: Pick<DeadLetters, 'topic' | 'group'>
   private readonly warnings: DeadLetterWarnings
   /** The errors of records whose transaction was aborted for them, by place. */
   private readonly failed = new Map<string, unknown>()
@@ -36,12 +36,12 @@ export class TransformLetters {
     const { client, options } = consumer
     checkDeadLetterTopic(topic, options)
     this.consumer = consumer
-    this.letters = new DeadLetters(client, topic, options.group ?? options.name)
+    this.letters = { topic, group: options.group ?? options.name }
     this.warnings = new DeadLetterWarnings(topic, client.server, (warning) => warn(options, warning))
   }
 
   async prepare(): Promise<this> {
-    await this.letters.prepare()
+    await prepareLetterTopic(this.consumer.client, this.letters.topic)
     this.consumer.feed.driver?.alsoRead?.(this.letters.topic)
     void this.consumer.whenEnded.then(() => this.warnings.end())
     return this

@@ -4,7 +4,7 @@
  */
 import { maxLetterBytes } from '#core/wire/protocol/dead-letter-headers.js'
 import type { TopicInfo } from '#core/wire/protocol/codecs.generated.js'
-import { DeadLetters } from '../../processing/dead-letters.js'
+import { prepareLetterTopic } from '../../processing/dead-letters.js'
 import { maxAheadMs, usage } from '../checks.js'
 import type { Source, Stage } from '../graph.js'
 import type { TimeLimits } from '../task.js'
@@ -35,7 +35,7 @@ export function prepareTopics(context: FlowContext): Promise<Topics> {
     for (const name of graph.lateTopics) {
       await client.admin().createTopic({ name, configs: keepingConfigs, ifNotExists: true }, { signal })
     }
-    if (graph.deadLetters !== undefined) await new DeadLetters(client, graph.deadLetters, graph.name).prepare()
+    if (graph.deadLetters !== undefined) await prepareLetterTopic(client, graph.deadLetters)
     await requireOffsetsForState(context)
     await requireSameSecret(context)
     return topics
