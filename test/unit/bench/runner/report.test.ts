@@ -198,20 +198,20 @@ describe('the pages with results', () => {
     const made = await readme(
       ...rates('produce-100', 'streambus', 900, 900, 900),
       ...rates('produce-100', 'streambus-ws', 100, 300, 200),
-      ...rates('produce-100', 'kafka', 200, 100, 50),
-      ...rates('produce-100', 'nats', 7, 7),
+      ...rates('produce-100', 'kafka', 9, 9, 9),
+      ...rates('produce-100', 'kafka-large', 200, 100, 50),
+      ...rates('consume-100-decoded', 'kafka', 7, 7),
     )
-    expect(made).to.contain('records/s | 200 | 100 | - | - | - | 3 (0.5 to 4) |')
+    expect(made).to.contain('records/s | 200 | 100 | 3 (0.5 to 4) |').and.not.contain('Consume')
     expect(made).not.to.contain('†')
   })
 
   it("say in the README where Kafka wasn't warm, and hide a latency whose rate wasn't kept", async () => {
     const made = await readme(
       ...thrice('rate-10k-p1', 'kafka', { p99Ms: 4, compilingPercent: 30 }),
-      ...thrice('rate-10k-p1', 'kafka-synced', { p99Ms: 9, compilingPercent: 3 }),
-      ...thrice('rate-10k-p1', 'nats-synced', { p99Ms: 3880, wantedRate: 10_000, recordsPerSecond: 4320 }),
+      ...thrice('rate-10k-p1', 'streambus-ws', { p99Ms: 3880, wantedRate: 10_000, recordsPerSecond: 4320 }),
     )
-    expect(made).to.contain('| - | 4 † | 9 | - | reached only 4,320/s |').and.contain('still compiling')
+    expect(made).to.contain('| reached only 4,320/s | 4 † |').and.contain('still compiling')
   })
 
   it('shorten the floods to the middle one and the worst, by their slowest kind of request', async () => {
