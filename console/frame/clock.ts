@@ -25,8 +25,6 @@ export const spanName = computed(() => {
   const minutes = Math.round(spanMs.value / 60_000)
   return minutes === 60 ? 'Last hour' : `Last ${minutes} minutes`
 })
-/** The time whose values the numeric columns show. */
-export const shownMs = computed(() => cursorMs.value || nowMs.value)
 
 /** While this is true, lists and numbers freeze, but incoming data is still collected. */
 export const isStill = computed(() => pausedAtMs.value > 0)

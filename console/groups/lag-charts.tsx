@@ -11,7 +11,7 @@ import { nowMs } from '../frame/clock.js'
 import { Canvas } from '../parts/plot.js'
 import { useAnswer } from '../store/answer.js'
 import { ask } from '../store/broker.js'
-import { extentOf, linePath } from '../store/charts.js'
+import { highestOf, linePath } from '../store/charts.js'
 import type { Series } from '../store/figures.js'
 import { timeHere } from '../store/live.js'
 import { countText, none, spanText } from '../words.js'
@@ -51,7 +51,7 @@ function Chart({ name, value, pastMs, past, coming, round, text }: ChartProps) {
   const aheadMs = pastMs / partCount
   const range = { fromMs: nowMs.value - pastMs, toMs: nowMs.value + aheadMs }
   const stepMs = pastMs / stepCount
-  const scale = { low: 0, high: round(extentOf(past, range, stepMs)?.high ?? 0) }
+  const scale = { low: 0, high: round(highestOf(past, range, stepMs)) }
   const within: Series = (timeMs) => {
     const expected = coming?.(timeMs) ?? Number.NaN
     return expected < 0 || expected > scale.high ? Number.NaN : expected

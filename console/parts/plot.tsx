@@ -3,7 +3,7 @@
  * Runs on: browsers. Touches: nothing.
  */
 import type { ComponentChildren } from 'preact'
-import { extentOf, linePath, roundScale, seriesOf } from '../store/charts.js'
+import { highestOf, linePath, roundScale, seriesOf } from '../store/charts.js'
 import { type Series, slotMs } from '../store/figures.js'
 import { cursorMs, nowMs, spanMs, spanName } from '../frame/clock.js'
 import { none, roughSpanText, timeText } from '../words.js'
@@ -115,7 +115,7 @@ export interface PanelProps {
 /** A small chart, with its label and current value right above the line. */
 export function Panel({ label, metric, value, series, words, top, note, area, tone, minHigh = 0 }: PanelProps) {
   const range = shownRange()
-  const scale = { low: 0, high: roundScale(Math.max(minHigh, extentOf(series, range, slotMs)?.high ?? 0)) }
+  const scale = { low: 0, high: roundScale(Math.max(minHigh, highestOf(series, range, slotMs))) }
   return (
     <div class="panel">
       <h2 title={metric} class={tone}>

@@ -14,13 +14,8 @@ export interface Scale {
   readonly high: number
 }
 
-export interface Extent extends Scale {
-  /** The time of the highest value. */
-  readonly highMs: number
-}
-
 /**
- * Yields the times at which to sample a series: the middle of each step, so that drawing, reading and the extent agree.
+ * Yields the times at which to sample a series: the middle of each step, so that drawing, reading and the scale agree.
  */
 function* moments({ fromMs, toMs }: TimeRange, stepMs: number): Generator<number> {
   for (let time = Math.floor(fromMs / stepMs) * stepMs + stepMs / 2; time < toMs; time += stepMs) {
@@ -29,17 +24,11 @@ function* moments({ fromMs, toMs }: TimeRange, stepMs: number): Generator<number
   yield toMs
 }
 
-/** Returns undefined if the series has no value in the range. */
-export function extentOf(series: Series, range: TimeRange, stepMs: number): Extent | undefined {
-  let found: Extent | undefined
-  for (const time of moments(range, stepMs)) {
-    const value = series(time)
-    if (Number.isNaN(value)) continue
-    if (found === undefined) found = { low: value, high: value, highMs: time }
-    else if (value > found.high) found = { low: found.low, high: value, highMs: time }
-    else if (value < found.low) found = { ...found, low: value }
-  }
-  return found
+/** Returns 0 if the series has no positive value in the range. */
+export function highestOf(series: Series, range: TimeRange, stepMs: number): number {
+  let highest = 0
+  for (const time of moments(range, stepMs)) highest = Math.max(highest, series(time) || 0)
+  return highest
 }
 
 /** A line with gaps where nothing is known; with `isArea`, the closed areas below it. */
@@ -131,21 +120,8 @@ export function seriesOf(points: readonly number[], { fromMs, toMs }: TimeRange)
   return (timeMs) => points[Math.min(points.length - 1, Math.floor((timeMs - fromMs) / partMs))] ?? Number.NaN
 }
 
-const secondMs = 1000
-const [minuteMs, hourMs, dayMs] = [60 * secondMs, 3600 * secondMs, 86_400 * secondMs]
-const roundSpansMs = [
-  ...[2, 4, 10, 20, 40].map((count) => count * secondMs),
-  ...[1, 2, 4, 6, 10, 20, 30, 40].map((count) => count * minuteMs),
-  ...[1, 2, 4, 6, 12].map((count) => count * hourMs),
-  dayMs,
-]
-
-/**
- * Returns the top of an axis: the next round value whose half is also round. With `ms`, it is round in minutes and
- * hours.
- */
-export function roundScale(high: number, unit: 'count' | 'ms' = 'count'): number {
-  if (unit === 'ms') return roundSpansMs.find((ms) => ms >= high) ?? roundScale(high / dayMs) * dayMs
+/** Returns the top of an axis: the next round value whose half is also round. */
+export function roundScale(high: number): number {
   if (!(high > 0)) return 1
   const power = 10 ** Math.floor(Math.log10(high))
   return [1, 2, 4, 6, 8, 10].find((digit) => digit * power >= high)! * power

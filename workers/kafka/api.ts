@@ -5,7 +5,6 @@
 import type { Block } from '#core/base/bytes/block-pool.js'
 import type { CoordinatorCaller } from '#core/frontend/groups/group-proxy.js'
 import type { BaseServices } from '#core/frontend/front-end-services.js'
-import type { InternalTopics } from '#core/frontend/requests/internal-topics.js'
 import type { KafkaReader, KafkaWriter } from '#core/wire/kafka/kafka-wire.js'
 import type { Account } from '#core/frontend/fair/account.js'
 import type { MetadataImage, PartitionPlace } from '#core/cluster/metadata/metadata-image.js'
@@ -73,7 +72,6 @@ export interface KafkaNode {
 export interface KafkaBroker {
   /** Rights, the audit log, groups and this broker's shards. Nothing is forwarded: Kafka's clients find the leader. */
   readonly services: BaseServices
-  readonly internalTopics: InternalTopics
   image(): MetadataImage
   /** Returns undefined if the partition has no leader that the caller can reach. */
   leaderOf(place: PartitionPlace, caller: KafkaCaller): KafkaNode | undefined

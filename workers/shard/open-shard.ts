@@ -104,7 +104,6 @@ export function openShard(options: OpenShardOptions): OpenedShard {
     maxUnsyncedLogs: files.maxUnsyncedLogs,
     disk,
     journal,
-    volatileRing,
     syncPort,
     crc,
     partitions,

@@ -62,8 +62,6 @@ export interface SettlerOptions {
   /** How many logs may keep a file open because it isn't synced yet. */
   readonly maxUnsyncedLogs: number
   readonly partitions: ReadonlyMap<number, Partition>
-  /** The ring of topics that do not ask for synced writes. */
-  readonly volatileRing: Journal
 }
 
 type Phase = 'idle' | 'writing' | 'syncing' | 'publishing'

@@ -139,7 +139,4 @@ export const refusals = {
     problem('UNKNOWN_TOPIC_ID', `there is no partition ${partition} of topic id ${topicId}`),
 
   negativeOffset: (offset: number): Problem => problem('OFFSET_OUT_OF_RANGE', `the offset is ${offset}; use 0 or more`),
-
-  notCoordinator: (group: string): StreamBusError =>
-    new StreamBusError('NOT_COORDINATOR', `this broker no longer coordinates group ${shown(group)}`),
 } as const

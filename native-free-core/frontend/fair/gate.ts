@@ -124,13 +124,6 @@ export class Gate<Item> {
     return this.lines.get(account.payer)?.sizeBytes ?? 0
   }
 
-  /** Returns the payer whose waiting work holds the most memory. It looks at every account that waits. */
-  largest(): Account | undefined {
-    let largest = this.heap.top
-    for (const line of this.heap.lines) if (line.sizeBytes > largest!.sizeBytes) largest = line
-    return largest?.account
-  }
-
   /** Deletes and returns the waiting work that matches, of one payer or of all. It looks at every item. */
   delete(matches: (item: Item) => boolean, account?: Account): Item[] {
     const lines = account === undefined ? [...this.heap.lines] : [this.lineOf(account)]

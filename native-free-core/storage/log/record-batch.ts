@@ -110,10 +110,6 @@ export function batchMaxTimestamp(view: DataView, position: number): number {
   return readInt64(view, position + BatchLayout.maxTimestampAt)
 }
 
-export function batchProducerId(view: DataView, position: number): number {
-  return readInt64(view, position + BatchLayout.producerIdAt)
-}
-
 /** Limited because a two-byte header takes 200 bytes in a reader's memory. */
 export const maxRecordHeaders = 10_000
 

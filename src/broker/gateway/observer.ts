@@ -83,7 +83,6 @@ export class Observer implements Figures {
   private inherited: Promise<void> | undefined
   /** The history covers everything from this time on. */
   private knownSinceMs = this.startedMs
-  /** Whether the cluster had no topics when the broker started. */
   /** The events waiting to be written. */
   private events: BrokerEvent[] = []
   private hasFailed = false

@@ -79,11 +79,6 @@ export const confidence = 0.95
 const tail = (1 - confidence) / 2
 const tailDeviations = 1.96
 
-/** Whether this many runs are enough to give an interval. */
-export function areEnough(beforeCount: number, afterCount: number): boolean {
-  return rankOf(beforeCount, afterCount) > 0
-}
-
 /** Above this many pairs the normal approximation is close enough, and exact counting would be slow. */
 const maxCounted = 2500
 

@@ -4,7 +4,7 @@
  */
 import { expect } from 'chai'
 import { type BrokerState, diskFullInMs, type Uncertainty, verdictOf } from '../../../console/overview/verdict.js'
-import { barScale, barsPath, extentOf, linePath, roundScale } from '../../../console/store/charts.js'
+import { barScale, barsPath, highestOf, linePath, roundScale } from '../../../console/store/charts.js'
 import { Figures, slotMs } from '../../../console/store/figures.js'
 import type { HistorySample } from '#core/wire/protocol/codecs.generated.js'
 import { clusterWithout } from '../../support/cluster-documents.js'
@@ -81,13 +81,12 @@ describe('charts of the last hour', () => {
     const path = linePath(series, range, 20, { low: 0, high: 100 })
     expect(path).to.equal('M100.0 90.0L300.0 70.0M700.0 30.0L900.0 10.0L1000.0 0.0')
     expect(linePath(series, range, 20, { low: 0, high: 100 }, true)).to.match(/^M100.*V100H100\.0ZM700.*V100H700\.0Z$/)
-    expect(extentOf(series, range, 20)).to.deep.equal({ low: 10, high: 100, highMs: 100 })
-    expect(extentOf(() => Number.NaN, range, 20)).to.equal(undefined)
+    expect(highestOf(series, range, 20)).to.equal(100)
+    expect(highestOf(() => Number.NaN, range, 20)).to.equal(0)
   })
 
   it('end their axes at round values', () => {
     expect([0, 3, 101, 7100].map((high) => roundScale(high))).to.deep.equal([1, 4, 200, 8000])
-    expect([900, 370_000, 30 * 3_600_000].map((ms) => roundScale(ms, 'ms'))).to.deep.equal([2000, 600_000, 172_800_000])
   })
 
   it('draw no bar for nothing, and a visible one for little', () => {

@@ -20,7 +20,6 @@ describe('refusals of the group coordinator', () => {
       refusals.pattern('(', 'missing closing )'),
       refusals.notOwner(7),
       refusals.metadata(5000, 4096),
-      refusals.notCoordinator('shop'),
     ]
     expect(errors.map(({ code, message }) => `${errorNameOf(code)}: ${message}`)).to.deep.equal([
       `INVALID_GROUP_ID: the group name "${'x'.repeat(300)}..." has 1000 bytes`,
@@ -34,7 +33,6 @@ describe('refusals of the group coordinator', () => {
       'INVALID_REGULAR_EXPRESSION: the pattern "(" can\'t be used: missing closing )',
       'STALE_MEMBER_EPOCH: the member does not own the partition with epoch 7',
       'OFFSET_METADATA_TOO_LARGE: the text with the offset has 5000 bytes; at most 4096',
-      'NOT_COORDINATOR: this broker no longer coordinates group "shop"',
     ])
   })
 })

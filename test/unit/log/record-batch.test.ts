@@ -14,7 +14,6 @@ import {
   batchHeaderBytes,
   batchLastOffset,
   batchMaxTimestamp,
-  batchProducerId,
   batchRecordCount,
   batchSizeBytes,
   checkProducedBatch,
@@ -135,7 +134,6 @@ describe('a record batch', () => {
     expect(batchLastOffset(batch.view, 0)).to.equal(batch.lastOffset)
     expect(batchRecordCount(batch.view, 0)).to.equal(4)
     expect(batchMaxTimestamp(batch.view, 0)).to.equal(1003)
-    expect(batchProducerId(batch.view, 0)).to.equal(7)
   })
 
   const refusals: readonly (readonly [string, BatchProblem, (view: DataView) => void, boolean?])[] = [

@@ -3,8 +3,8 @@
  * Runs on: the test process, on a disk in memory.
  */
 import { expect } from 'chai'
+import { dumpFile } from '#core/storage/log/dump.js'
 import { forEachBatch, RecordBatchView } from '#core/storage/log/record-batch.js'
-import { dumpPath } from '#workers/shared/segmented-log/dump.js'
 import { SegmentedLog } from '#workers/shared/segmented-log/segmented-log.js'
 import {
   appendSingles,
@@ -106,9 +106,11 @@ describe('a segmented log', () => {
     const sizeBytes = makeBatch({ baseOffset: 0 }).length
     const log = newLog(disk, { ...smallConfig, segmentBytes: 1e6, indexIntervalBytes: 2 * sizeBytes })
     appendSingles(log, 8)
-    const lines: string[] = []
-    for (const kind of ['index', 'timeindex'])
-      dumpPath(disk, `${logFolder}/00000000000000000000.${kind}`, (line) => lines.push(line))
+    const lines = ['index', 'timeindex'].flatMap((kind) => {
+      const name = `00000000000000000000.${kind}`
+      const file = disk.open(`${logFolder}/${name}`, 'read')
+      return [...dumpFile({ name, sizeBytes: disk.size(file), read: (into, at) => disk.read(file, into, at) })]
+    })
     expect(lines).to.deep.equal([
       `offset: 3 position: ${3 * sizeBytes}`,
       `offset: 6 position: ${6 * sizeBytes}`,

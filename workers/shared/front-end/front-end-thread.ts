@@ -21,7 +21,6 @@ import type { ListedConnection } from '#core/frontend/figures/connection-state.j
 import type { FrontEndMetrics } from '#core/frontend/figures/front-end-metrics.js'
 import { LazyOidc } from '#core/frontend/oidc/lazy-oidc.js'
 import { BaseServices } from '#core/frontend/front-end-services.js'
-import { InternalTopics } from '#core/frontend/requests/internal-topics.js'
 import { Router } from '#core/frontend/router.js'
 import { SpanBudget } from '#core/frontend/tracing/span-budget.js'
 import { StoreTracer } from '#core/frontend/tracing/store-tracer.js'
@@ -72,7 +71,6 @@ export abstract class FrontEndThread<
   readonly metrics: Metrics
   readonly router: Router
   readonly services: BaseServices
-  readonly internalTopics: InternalTopics
   /** It accepts no tickets, which are for browsers. */
   readonly authenticator: Authenticator
   readonly failures: AuthenticationFailures
@@ -123,7 +121,6 @@ export abstract class FrontEndThread<
     this.traffic = new TrafficAudit(this.services.accounts, audit)
     if (cluster.leaders !== undefined) this.services.transactions.relay = cluster.coordinate
     this.meters = new MeterReader(this.services.accounts)
-    this.internalTopics = new InternalTopics(cluster)
     this.authenticator.provider = this.oidc = this.createOidc()
     this.failures = new AuthenticationFailures(metrics, log)
     this.maxUnauthenticated = Math.min(config.maxUnauthenticatedConnections, Math.ceil(maxSockets / 8))

@@ -27,7 +27,6 @@ import { parseRunName } from '../key-runs/run-name.js'
 import type { DurablePoint } from './durable-point.js'
 import { LogCompaction } from './log-compaction.js'
 import { LogProducers } from './log-producers.js'
-import { timeAtOffset } from './offset-time.js'
 import { LogWriter } from './log-writer.js'
 import type { SegmentBounds } from './offset-check.js'
 import { OpenFiles } from './open-files.js'
@@ -418,11 +417,6 @@ export class SegmentedLog {
   /** See readBatches. */
   readFrom(offset: number, take: (batch: RecordBatchView) => boolean): void {
     readBatches(this.segments, offset, take)
-  }
-
-  /** See timeAtOffset; `offset` is in the log. */
-  timeAt(offset: number): number {
-    return timeAtOffset(this.disk, this.segments.holding(offset), offset)
   }
 
   /**

@@ -4,7 +4,7 @@
  */
 import { expect } from 'chai'
 import { diffRows, diffRuns, regressions } from '#src/tools/bench/slo/diff.js'
-import { areEnough, difference, median, ratio } from '#src/tools/bench/statistics.js'
+import { difference, median, ratio } from '#src/tools/bench/statistics.js'
 import type { RunResult } from '#src/tools/bench/run-result.js'
 import { type Random, seedOfRun, withSeed } from '../../../../bench/support/random.js'
 import { runResult } from '../../../support/run-results.js'
@@ -41,7 +41,8 @@ describe('a difference', () => {
   })
 
   it('has no interval for too few runs', () => {
-    const enough = (one: number, other: number) => areEnough(one, other)
+    const runs = (length: number) => Array.from({ length }, (_, index) => index)
+    const enough = (one: number, other: number) => difference(runs(one), runs(other))!.interval !== undefined
     expect([enough(3, 3), enough(2, 7), enough(1, 38)]).to.deep.equal([false, false, false])
     expect([enough(4, 4), enough(3, 5), enough(7, 7), enough(100, 100)]).to.deep.equal([true, true, true, true])
     expect(difference([1, 2, 3], [4, 5, 6])).to.deep.equal({ estimate: 3 })

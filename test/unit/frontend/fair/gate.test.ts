@@ -87,7 +87,6 @@ describe('a gate', () => {
   it('counts the memory and the time of what waits', () => {
     queue(a, 'a')
     queue(b, 'xyz')
-    expect(gate.largest()).to.equal(b)
     expect(gate.delete((item) => item === 'y')).to.deep.equal(['y'])
     expect([gate.waitingBytes, gate.waitingBytesOf(b)]).to.deep.equal([30, 20])
     nowMs = 7
