@@ -63,7 +63,7 @@ export function Users() {
         <ChangeButton
           look="main"
           title="Create a user"
-          note="A user without roles gets its rights from ACLs."
+          note="A user without roles gets its permissions from ACLs."
           fields={() => [['name', 'Name', 'shop'], expiry, ...listFields]}
           edits={(values) => edit(values['name']!, { ...listsOf(values), expect: 'new', newToken: tokenOf(values) })}
         />

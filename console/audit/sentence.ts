@@ -62,7 +62,7 @@ const pastOf = (deed: string): string => deed.replace(/\w+/, (verb) => irregular
 
 function rightText(row: AclRow): string {
   const verb = row.operation === 'all' ? 'do anything with' : row.operation.replace('Configs', ' the settings of')
-  return `${row.principal} the right to ${verb} ${scopeText(row)}`
+  return `${row.principal} permission to ${verb} ${scopeText(row)}`
 }
 
 function userDeeds({ action, name, isNew, roles, disabled, ...rest }: StoredChange): string[] {

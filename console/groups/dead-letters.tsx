@@ -110,7 +110,9 @@ interface Sending {
 function sendingText({ topic, total, sent, missing, isOver, error }: Sending): string {
   if (!isOver) return `Sending back: ${exactText(sent)}${total ? ` of ${exactText(Math.max(sent, total))}` : ''} …`
   const isLate = sent + missing === 0 && error === undefined
-  return isLate ? 'The letters had been sent back already.' : `Sent back ${countOf(sent, 'letter')} from ${topic}.`
+  return isLate
+    ? 'The dead letters had been sent back already.'
+    : `Sent back ${countOf(sent, 'dead letter')} from ${topic}.`
 }
 
 export function DeadLetterPanel({ group, topics, queue }: PanelProps) {
@@ -170,8 +172,8 @@ export function DeadLetterPanel({ group, topics, queue }: PanelProps) {
           {last?.isOver && last.topic === one.topic && last.missing > 0 && (
             <>
               <p class="warn" role="status">
-                {countOf(last.missing, 'letter')} stayed, because the topic has deleted the original. You can add a copy
-                of each letter that holds its record. Every reader of the topic then sees it.
+                {countOf(last.missing, 'dead letter')} stayed, because the topic has deleted the original. You can add a
+                copy of each letter that holds its record. Every reader of the topic then sees it.
               </p>
               <Button onClick={() => send(one, true)}>Add copies to the topic</Button>
             </>

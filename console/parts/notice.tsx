@@ -111,7 +111,7 @@ interface ErrorNoticeProps {
 export function ErrorNotice({ what, error, retryAtMs = 0, again }: ErrorNoticeProps) {
   const { message, remedy } = errorTexts(error)
   if (error.name.endsWith('_AUTHORIZATION_FAILED')) {
-    const text = `${message} An admin can add the right on the page Access.`
+    const text = `${message} An admin can add the permission on the Access page.`
     return (
       <Notice title="You may not see this page" text={text}>
         <a class="button main" href="/topics">

@@ -35,7 +35,7 @@ export function ConnectorList({ summary: { connectors, connectorError } }: { sum
   if (connectors.length === 0 && connectorError === '') {
     const text =
       'Connectors bring changes from PostgreSQL, and send records to webhooks. ' +
-      'To see them, you need the right to read _connectors and _connector_state.'
+      'To see them, you need permission to read _connectors and _connector_state.'
     return (
       <Notice title="There are no connectors" text={text}>
         <Command text={commandLine('connect --config connectors.yaml')} />

@@ -116,7 +116,7 @@ function Shown({ map }: { map: PipelineMap }): JSX.Element {
   if (nodes.length === 0) {
     const title = isWhole ? `There is no ${visibleInLine(centre.replace(':', ' '))}` : 'Looking …'
     return (
-      <Notice title={title} text="The name may be mistyped, or you may not have the right to see it.">
+      <Notice title={title} text="The name may be mistyped, or you may not have permission to see it.">
         <a class="button main" href="/pipeline">
           Show the busiest topic
         </a>

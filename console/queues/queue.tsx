@@ -83,7 +83,7 @@ function DeadLetters({ queue }: Props): JSX.Element | null {
   )
   if (deadLetterTopic === '' || dead === 0) return null
   if (!may('read', 'topic', deadLetterTopic))
-    return <p class="note">To see its dead letters, you need the right to read {deadLetterTopic}.</p>
+    return <p class="note">To see its dead letters, you need permission to read {deadLetterTopic}.</p>
   return <DeadLetterPanel group={group} topics={[deadLetterTopic]} queue={{ version, pendingLetters }} />
 }
 
@@ -194,7 +194,7 @@ function Settings({ queue: { settings } }: Props): JSX.Element {
     <section>
       <h2>Settings</h2>
       {rows.length === 0 ? (
-        <p class="note">To see them, you need the right to read this queue’s group, or to describe its settings.</p>
+        <p class="note">To see them, you need permission to read this queue’s group, or to describe its settings.</p>
       ) : (
         <Table
           label="Settings"

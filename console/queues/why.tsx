@@ -78,7 +78,7 @@ export function Why({ queue: { group, topics, oldest } }: { queue: QueueDescript
       )}
       {oldest !== null && readable.includes(oldest.topic) && <Explanation group={group} {...oldest} />}
       {topic === undefined ? (
-        <p class="note">To ask about a job, you need the right to read its topic.</p>
+        <p class="note">To ask about a job, you need permission to read its topic.</p>
       ) : (
         <div id="asked">
           <form class="tools" onSubmit={submit}>

@@ -109,7 +109,7 @@ export function TopicConfiguration({ topic }: { topic: string }) {
           {Object.keys(configs).length === 0 ? (
             <Notice
               title="You may not see this topic's settings"
-              text="Ask the broker's operator for the right describeConfigs."
+              text="Ask the broker's operator for the describeConfigs permission."
             />
           ) : (
             <Configuration

@@ -13,7 +13,7 @@ export function NoTopics() {
   if (!may('create', 'topic')) {
     const names = topics.map((prefix) => `“${prefix}”`).join(' or ')
     const text = !may('describe', 'topic')
-      ? 'Your token has no right to any topic.'
+      ? 'Your token has no permission for any topic.'
       : topics.length === 0 || topics.includes('*')
         ? 'Whoever runs the broker can create one.'
         : `Your token is for topics whose names begin with ${names}. There is none yet.`

@@ -7,7 +7,7 @@ import { type ErrorName, errorTable } from '#core/base/errors/error-table.js'
 import type { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { auditTopicName } from '#core/cluster/metadata/internal-topics.js'
 
-const askForRight = "Ask the broker's operator for that right: see `streambus acl --help`."
+const askForRight = "Ask the broker's operator for that permission: see `streambus acl --help`."
 
 const remedies: Partial<Record<ErrorName, string>> = {
   UNKNOWN_TOPIC_OR_PARTITION:

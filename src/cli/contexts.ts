@@ -115,7 +115,7 @@ export function writeContexts(variables: Variables, { current, byName }: Context
     rmSync(temporary, { force: true })
     const { code } = cause as { code?: string }
     throw new StreamBusError('INVALID_CONFIG', `${path} can't be written (${code})`, {
-      remedy: 'Check the rights on the folder, or set XDG_CONFIG_HOME to another.',
+      remedy: 'Check the permissions of the folder, or set XDG_CONFIG_HOME to another.',
       cause,
     })
   }

@@ -69,7 +69,7 @@ export interface WorkOptions {
   readonly deadLetters?: string | false | undefined
   /** An attempt that takes longer fails. Your function keeps running unless it obeys its `signal`. Default 300,000. */
   readonly timeoutMs?: number | undefined
-  /** Called when an attempt fails. Default: a warning, at most every ten seconds. */
+  /** Called when an attempt fails. Default: up to ten warnings in ten seconds, and then a count of the rest. */
   readonly onError?: ((error: unknown, job: { readonly id: string; readonly attempt: number }) => void) | undefined
   /** Ends the work, as `queue.close` does. */
   readonly signal?: AbortSignal | undefined

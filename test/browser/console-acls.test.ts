@@ -35,7 +35,7 @@ describe('the console of a team', () => {
     for (const [path, text] of pages) {
       await room.page.goto(`http://${stage.server}${path}`)
       await room.see(text)
-      expect(await room.page.innerText('body'), path).not.to.match(/vault|shop\.secret|lacks the right/)
+      expect(await room.page.innerText('body'), path).not.to.match(/vault|shop\.secret|has no permission/)
     }
     await stage.change('set', 'shop', 'deny describeConfigs topic shop.a', 'deny alterConfigs topic shop.a')
     await room.see("You may not see this topic's settings")

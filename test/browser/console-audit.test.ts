@@ -59,7 +59,7 @@ describe('the audit page', () => {
     await room.open('/audit', fixture.broker.port)
     await room.page.fill('#token', token)
     await room.press('Enter')
-    await room.see('root granted User:shop the right to read topic')
+    await room.see('root granted User:shop permission to read topic')
     await room.see('root set the quota of user shop.')
     await room.see('share: 2')
     expect((await room.page.locator('table').boundingBox())!.width).to.be.at.most(room.page.viewportSize()!.width)

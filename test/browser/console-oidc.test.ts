@@ -57,7 +57,7 @@ describe('signing in to the console', () => {
     await room.open('/queues/mails', fixture.broker.port)
     await signIn()
     await room.page.click('text=Send all back')
-    await room.see('Sent back 1 letter')
+    await room.see('Sent back 1 dead letter')
     await room.page.goto(`http://${fixture.server}/audit`)
     await room.see('oidc:alice sent dead letters back to queue mails.')
   })

@@ -100,6 +100,17 @@ describe("a queue's workers and objects", () => {
     expect((await fixture.take(queue, { maxJobs: 3 })).map(({ attempt }) => attempt)).to.deep.equal([1, 1])
   })
 
+  it('logs or counts the failure of every job that becomes a dead letter', async () => {
+    const queue = await queueWith(...Array(13).keys())
+    const warnings = await warningsOf(async () => {
+      const working = queue.work({ endOnSignal: false, retry: false }, () => Promise.reject(new Error('no')))
+      await untilCounts(queue, { dead: 13 })
+      await Promise.all([queue.close(), working])
+    })
+    expect(warnings.filter((text) => /attempt 1 of job 0:\d+ failed: Error: no/.test(text))).to.have.lengthOf(10)
+    expect(warnings.at(-1)).to.contain(': 3 more failed')
+  })
+
   it('survives an onError that throws, and has no warning for many workers with one signal', async () => {
     const queue = await queueWith('bad', 'good')
     const ending = new AbortController()

@@ -70,7 +70,7 @@ describe('users and ACLs', () => {
     await cli('acl add Group:ops --consumer --topic a --group g')
     const question = 'user=oidc:ana&operation=read&resource=group&name=g&memberOf=x,ops'
     expect((await admin.ok(`GET /v1/acls/explain?${question}`)).answers[0]).to.include({ isAllowed: true })
-    expect(await cli('acl add shop --deny --consumer --topic shop.*')).to.match(/^2 .*is no wildcard/)
+    expect(await cli('acl add shop --deny --consumer --topic shop.*')).to.match(/^2 .*is not a wildcard/)
     await cli('acl add shop --deny --consumer --topic secret')
     expect(await cli('user delete shop --yes')).to.contain('the ACLs of shop remain')
     const heir = new HttpClient(shop.port, (await addUser(admin, 'shop')).token)

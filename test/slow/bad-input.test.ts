@@ -176,7 +176,7 @@ describe('bad input', function () {
       const options = isRoot ? { userId: nobody } : {}
       // The other user may be unable to read this clone at all.
       if (isRoot && (await runCli(['--version'], options)).exitCode !== 0) this.skip()
-      await refuseStart('port: 0\ndataFolder: closed', [dataFolder, 'EACCES', 'right to read and write'], options)
+      await refuseStart('port: 0\ndataFolder: closed', [dataFolder, 'EACCES', 'permission to read and write'], options)
     })
 
     it('a folder of a newer format is refused, naming the version to start', async () => {

@@ -245,7 +245,7 @@ describe('groups on the command line', function () {
     await work('mail')
     expect(await succeed('dead-letters', 'list', dead)).to.match(
       new RegExp(
-        `^${dead}: 3 letters wait, the newest failed .* ago\n\nLETTERS +NEWEST.*\n` +
+        `^${dead} has 3 dead letters; the newest failed .* ago\n\nLETTERS +NEWEST.*\n` +
           ` +3 +.* ago +mail +${topic} +0:2 +Error: customer 5 is missing\n$`,
       ),
     )
@@ -261,17 +261,17 @@ describe('groups on the command line', function () {
     expect(await work('other')).to.have.lengthOf(6)
     const redrive = (...more: string[]) => run(['dead-letters', 'redrive', dead, ...more])
     const some = await redrive('--filter', 'text == "0:3"', '--rate', '100')
-    expect(some.stdout).to.equal('sent 1 letter back to group mail\n')
+    expect(some.stdout).to.equal('sent 1 dead letter back to mail\n')
     expect(some.stderr).to.contain(`no consumer of group mail reads ${dead} now`)
-    expect((await redrive('--dry-run')).stdout).to.equal('would send 2 letters back to group mail\n')
+    expect((await redrive('--dry-run')).stdout).to.equal('would send 2 dead letters back to mail\n')
     expect(JSON.parse((await redrive('--json')).stdout)).to.include({ sent: 2, withoutGroup: 0 })
-    expect((await redrive()).stderr).to.equal(`no letters wait in ${dead} that can be sent back\n`)
+    expect((await redrive()).stderr).to.equal(`${dead} has no dead letters that can be sent back\n`)
     const wrongGroup = await redrive('--group', 'mial')
     expect(wrongGroup.exitCode).to.equal(1)
     expect(wrongGroup.stderr).to.contain('there is no group "mial"\n  Did you mean "mail"?')
     const wrongTopic = await run(['dead-letters', 'list', topic])
     expect(wrongTopic.stderr).to.equal(
-      `error: the records of ${topic} are no dead letters\n  Did you mean "${dead}"?\n`,
+      `error: the records of ${topic} are not dead letters\n  Did you mean "${dead}"?\n`,
     )
     expect(await work('mail')).to.have.members([`${topic}:1`, `${topic}:3`, `${topic}:5`])
     expect(await work('other')).to.deep.equal([])
@@ -295,7 +295,7 @@ describe('groups on the command line', function () {
       await client
         .consumer({ topic, group: 'sad', untilEnd: true })
         .run({ eachRecord, retry: false, deadLetters: dead })
-      expect((await run(['dead-letters', 'redrive', dead])).stdout).to.equal('sent 1 letter back to group sad\n')
+      expect((await run(['dead-letters', 'redrive', dead])).stdout).to.equal('sent 1 dead letter back to sad\n')
     }
   })
 })

@@ -55,7 +55,7 @@ describe('queues on the command line', () => {
     expect((await run('dead-letters show shell.dead --group shell')).stdout).not.to.contain('__dlq')
     const sent = await run('dead-letters redrive shell.dead --yes')
     expect(sent.stdout + sent.stderr)
-      .to.contain('sent 1 letter back')
+      .to.contain('sent 1 dead letter back to shell')
       .and.contain('queue shell has no worker now')
     expect((await run('queue why shell')).stdout).to.equal('0:0: the queue has no worker\n')
     expect((await run('queue list sh')).stdout).to.match(/QUEUE +WORKERS +WAITING.*\nshell +0 +1 +0 +0 +0 +0 +1 /)
@@ -67,7 +67,7 @@ describe('queues on the command line', () => {
     await run('queue add ids', '1\n2\n')
     await run([...'queue work ids -n 2 -- sh -c'.split(' '), '[ $(cat) = 1 ] || exit 65'])
     await untilCounts(fixture.client.queue('ids'), { dead: 1 })
-    expect((await run('dead-letters show ids.dead 0:1')).stderr).to.contain('0:1 has its letter at 0:0')
+    expect((await run('dead-letters show ids.dead 0:1')).stderr).to.contain('0:1 has its dead letter at 0:0')
   })
 
   it("stops, and costs no attempt, if a script can't be started", async () => {

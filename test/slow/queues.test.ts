@@ -43,7 +43,14 @@ describe('work queues of several users', () => {
   it('runs with the rights that the guide names, once an admin has created the queue', async () => {
     const adder = (await userWith('adder', 'write topic mail')).queue('mail')
     const worker = (await userWith('worker', 'read topic mail', 'read group mail')).queue('mail')
-    expect((await errorOf(adder.add(1))).message).to.contain('An admin can run `streambus queue create`')
+    for (const refused of [() => adder.add(1), () => worker.work(quiet, () => {})])
+      expect((await errorOf(refused())).remedy).to.equal(
+        "Ask the broker's operator to run `streambus queue create mail`.",
+      )
+    const stranger = (await userWith('stranger', 'read group mail')).queue('mail')
+    expect((await errorOf(stranger.work(quiet, () => {}))).remedy).to.contain(
+      '--operations read --topic mail` for a worker',
+    )
     await fixture.client.queue('mail').create()
     await adder.add(1, { delay: 1 })
     const working = worker.work({ ...quiet, orderBy: 'key', retry: false }, () => Promise.reject(new Error('no')))

@@ -138,7 +138,7 @@ describe('the door', function () {
 
     it('names the right that a producer lacks', () => {
       const { message } = refusal(anonymous, rowOf('InitProducerId'), '')
-      expect(message).to.match(/lacks the right to write to any topic$/)
+      expect(message).to.match(/has no permission to write to any topic$/)
     })
 
     it('tells mistakes in the files of tokens and certificates, with exit code 2', async () => {

@@ -369,7 +369,7 @@ export class FakeBroker {
   private metadata({ all, names }: protocol.MetadataRequest): (writer: FrameWriter['body']) => void {
     const denied = names.find((name) => this.forbidden.has(name))
     if (denied !== undefined) {
-      throw new StreamBusError('TOPIC_AUTHORIZATION_FAILED', `shop lacks the right to describe topic "${denied}"`)
+      throw new StreamBusError('TOPIC_AUTHORIZATION_FAILED', `shop has no permission to describe topic "${denied}"`)
     }
     const found = [...this.topics.values()].filter(({ name }) => all || names.includes(name))
     const topics = found.map(({ name, topicId, partitions }) => ({

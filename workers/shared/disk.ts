@@ -164,8 +164,8 @@ const openFlags: Readonly<Record<OpenMode, number>> = {
 const remedies: Readonly<Record<string, string>> = {
   ENOSPC: 'Free space on that disk, or shorten retention; then restart the broker.',
   EDQUOT: "Raise the quota of the broker's user, or shorten retention; then restart the broker.",
-  EACCES: "Give the broker's user the right to read and write there.",
-  EPERM: "Give the broker's user the right to read and write there.",
+  EACCES: "Give the broker's user permission to read and write there.",
+  EPERM: "Give the broker's user permission to read and write there.",
   EROFS: 'Mount the file system writable.',
   EMFILE: 'Raise the limit of open files (LimitNOFILE= of systemd, ulimit -n) and restart the broker.',
   ENFILE: "Raise the system's limit of open files and restart the broker.",

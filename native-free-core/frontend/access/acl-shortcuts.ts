@@ -49,7 +49,7 @@ export function checkEffect({ principal, operation, resource, pattern, name }: A
   }
   if (name === '*' && pattern === 'literal') return
   if (name.includes('*')) {
-    throw usage(`the * in ${shown} is no wildcard`, 'Give a prefix without the *, or the whole name * for all.')
+    throw usage(`the * in ${shown} is not a wildcard`, 'Give a prefix without the *, or the whole name * for all.')
   }
   if (resource === 'topic' && /[^\w.-]/.test(name)) {
     throw usage(`no topic can match ${shown}`, 'Give one name, made of letters, digits, ".", "_" and "-".')

@@ -93,7 +93,7 @@ export class Rights {
     if (dotSegment.test(path)) throw invalid(`the path ${quoted(path)} has a "." or ".." segment`, 'Leave it out.')
     if (mayUseStream(principal, topic, path, right, this.context.authorize)) return
     const wish = `${right === 'append' ? 'append to' : right} stream ${quoted(path)} in topic ${quoted(topic)}`
-    const message = `${principal.describe()} lacks the right to ${wish}`
+    const message = `${principal.describe()} has no permission to ${wish}`
     const remedy =
       principal.ticket === undefined
         ? remedyFor(principal, { operation: topicOperationOf(right), resource: 'topic' }, topic)

@@ -58,9 +58,9 @@ export function refusal(principal: Principal, row: Right, name: string): StreamB
   // A producer id takes the right to write, but belongs to no topic.
   const whole = kind === 'cluster' && row.operation === 'write' ? 'to any topic' : `the ${kind}`
   const what = name === '' ? whole : `${kind} "${name.slice(0, 300)}"`
-  const verb = row.operation.endsWith('Configs') ? `${row.operation} on` : `to ${row.operation}`
+  const verb = row.operation.endsWith('Configs') ? `${row.operation} permission on` : `permission to ${row.operation}`
   const cause = isDenied(principal, row, name) ? ', because an ACL denies it' : ''
-  const message = `${principal.describe()} lacks the right ${verb} ${what}${cause}`
+  const message = `${principal.describe()} has no ${verb} ${what}${cause}`
   return new StreamBusError(refusalNames[row.resource], message, { remedy: remedyFor(principal, row, name) })
 }
 
@@ -70,7 +70,7 @@ function isDenied(principal: Principal, { operation, resource }: Right, name: st
 }
 
 /** People paste the command into a shell, so a name that would need quotes is left for them to fill in. */
-const wordOf = (name: string): string => (/^\w[\w.@:+/-]{0,248}$/.test(name) ? name : 'NAME')
+export const wordOf = (name: string): string => (/^\w[\w.@:+/-]{0,248}$/.test(name) ? name : 'NAME')
 
 /** Names the command that grants the right, or that finds the denial. */
 export function remedyFor(principal: Principal, right: Right, name: string): string {
@@ -80,18 +80,21 @@ export function remedyFor(principal: Principal, right: Right, name: string): str
   const user = wordOf(principal.name)
   const kind = resource === 'transaction' ? 'transactional-id' : resource
   const target = kind === 'cluster' ? kind : `${kind} ${wordOf(name)}`
-  const grant = `streambus acl add User:${user} --operations ${operation} --${target}`
-  const caveat = kind === 'cluster' ? " Rights on the cluster reach every team's names, so they are for operators." : ''
+  // Opening a queue needs only `describe`, but that is too little to use it.
+  const isQueue = right === messageRows['OpenQueue']
+  const grant = `streambus acl add User:${user} --operations ${isQueue ? 'read' : operation} --${target}`
+  const use = isQueue ? " for a worker, which needs `read` on the queue's group too, or with `write` to add jobs" : ''
+  const caveat = kind === 'cluster' ? " Cluster permissions reach every team's names, so they are for operators." : ''
   return isDenied(principal, right, name)
     ? `Ask the broker's operator about the denial that \`streambus acl explain ${user} ${operation} ${target}\` prints.`
-    : `Ask the broker's operator to run \`${grant}\`.${caveat}`
+    : `Ask the broker's operator to run \`${grant}\`${use}.${caveat}`
 }
 
 /** Does not name the topic, which the principal may not know. */
 export function partitionRefusal(principal: Principal, row: MessageRow, partitionId: number): StreamBusError {
   return new StreamBusError(
     'TOPIC_AUTHORIZATION_FAILED',
-    `${principal.describe()} lacks the right to ${row.operation} the topic of partition id ${partitionId}`,
+    `${principal.describe()} has no permission to ${row.operation} the topic of partition id ${partitionId}`,
   )
 }
 

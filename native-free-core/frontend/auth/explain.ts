@@ -31,7 +31,7 @@ export function explain(
   }
   const own = explainByName(principal, operation, resource, name)
   if (own.isAllowed || resource !== 'topic' || operation !== 'delete' || !principal.mayAdminister('delete')) return own
-  return { ...own, reason: `${own.reason}; a right on the cluster still allows deleting the whole topic` }
+  return { ...own, reason: `${own.reason}; a permission on the cluster still allows deleting the whole topic` }
 }
 
 function explainByName(

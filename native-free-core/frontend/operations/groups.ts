@@ -295,7 +295,7 @@ export const deleteOffsets = administration<codecs.DeleteOffsetsRequest>({
     const { problems } = DeleteOffsets.response.read(new ByteReader(await deleteAnyOffsets.run(services, caller, rest)))
     const problem = {
       code: errorTable.TOPIC_AUTHORIZATION_FAILED.code,
-      message: 'this takes the right to read the topic',
+      message: 'this needs permission to read the topic',
     }
     const refused = partitions.filter((one) => hidden.has(one)).map((one) => ({ ...one, ...problem }))
     return encoded(DeleteOffsets.response, { problems: [...problems, ...refused] })

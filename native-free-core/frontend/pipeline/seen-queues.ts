@@ -74,6 +74,6 @@ export function troubledOf(queue: QueueRow): TroubledQueue[] {
   const reason =
     queue.pendingLetters === undefined
       ? `the broker has not been able to read all of ${queue.deadLetterTopic} yet`
-      : `fix the cause, and then send the letters in ${queue.deadLetterTopic} back`
+      : `fix the cause, and then send the dead letters in ${queue.deadLetterTopic} back`
   return [{ name, problem: letters, reason }]
 }

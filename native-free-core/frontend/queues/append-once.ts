@@ -58,7 +58,7 @@ export async function appendOnce(
     if (id !== undefined && left.delete(id)) outcomes.set(id, outcome)
   }
   const partitionId = partitionIdAt(appending.place)
-  const pause = patienceFor(services, `others who send letters back to ${appending.place.topic.name}`)
+  const pause = patienceFor(services, `others who send dead letters back to ${appending.place.topic.name}`)
   let [offset, maxCount] = [appending.fromOffset, left.size]
   while (left.size > 0) {
     offset = await readRecords(services, caller, partitionId, offset, (record) =>

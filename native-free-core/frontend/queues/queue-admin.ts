@@ -27,7 +27,7 @@ import type {
 } from '#core/wire/protocol/queue-documents.js'
 import { keepLetters } from '../admission/letter-topics.js'
 import { audited } from '../auth/audit.js'
-import { groupConfigsRow, rowOf } from '../auth/authorize.js'
+import { groupConfigsRow, rowOf, wordOf } from '../auth/authorize.js'
 import type { BaseServices } from '../front-end-services.js'
 import { AsyncGate } from '../shards/async-gate.js'
 import type { BatchCache } from './batch-cache.js'
@@ -89,8 +89,9 @@ export class QueueAdmin {
     const orAskOperator = (thrown: unknown): never => {
       const error = StreamBusError.from(thrown)
       if (error.name !== 'TOPIC_AUTHORIZATION_FAILED') throw error
-      const message = `${error.message}, which creating the queue needs. An admin can run \`streambus queue create\``
-      throw new StreamBusError(error.name, message, { remedy: error.remedy })
+      const command = `streambus queue create ${wordOf(group)}${name === group ? '' : ` --topic ${wordOf(name)}`}`
+      const remedy = `Ask the broker's operator to run \`${command}\`.`
+      throw new StreamBusError(error.name, `${error.message}, so it can't create the queue`, { remedy })
     }
     if (isWorker) for (const [row, resource] of needs) rights.enforce(caller, row, resource)
     const mayWork = needs.every(([row, resource]) => rights.allows(caller, row, resource))
@@ -101,6 +102,7 @@ export class QueueAdmin {
     const isChosen = mayWork && target !== before
     const denial = isChosen ? this.denialOfLetters(caller, target) : undefined
     // These refusals come first, so that they leave no topic behind.
+    if (denial !== undefined && isWorker && exists) throw rights.logRefusal(caller, denial, target)
     if (denial !== undefined && isWorker) return orAskOperator(rights.logRefusal(caller, denial, target))
     if (denial === undefined && isChosen) this.checkLetterTopic(caller, target)
     const topic = await this.ensureTopic(caller, name, partitions, {

@@ -159,7 +159,7 @@ function cursorOf(after: string): Cursor {
 /** It doesn't name the topic, which the caller may not be allowed to see. */
 function noLetters(group: string, name: string): StreamBusError {
   if (name !== '') {
-    const message = `you lack the right to read the dead-letter topic of queue ${shown(group)}`
+    const message = `you have no permission to read the dead-letter topic of queue ${shown(group)}`
     return new StreamBusError('TOPIC_AUTHORIZATION_FAILED', message)
   }
   const remedy = `Set ${letterTopicSetting}.`

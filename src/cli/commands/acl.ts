@@ -44,7 +44,7 @@ export async function addAcls(invocation: Invocation, principal: string, options
   printAcls(acls)
   printStderr(`added ${countOf(changed, 'ACL')}${changed < acls.length ? `; ${acls.length - changed} existed` : ''}`)
   if (options.consumer && !options.deny && options.group === undefined) {
-    printStderr('a consumer in a group needs a right to that too: add --group NAME')
+    printStderr('a consumer in a group needs permission for that too: add --group NAME')
   }
 }
 

@@ -52,11 +52,9 @@ export async function listDeadLetters(
     return printJson(sorted.map(({ newestMs, ...cause }) => ({ ...cause, newest: new Date(newestMs).toISOString() })))
   }
   if (count === 0)
-    return printStderr(`no letters wait in ${topic}${options.group === undefined ? '' : ` for ${options.group}`}`)
+    return printStderr(`${topic} has no dead letters${options.group === undefined ? '' : ` for ${options.group}`}`)
   const newestMs = Math.max(...sorted.map((cause) => cause.newestMs))
-  printLine(
-    `${topic}: ${countOf(count, 'letter')} wait${count === 1 ? 's' : ''}, the newest failed ${agoText(newestMs)}`,
-  )
+  printLine(`${topic} has ${countOf(count, 'dead letter')}; the newest failed ${agoText(newestMs)}`)
   printLine('')
   const counts = toTheRight(
     'LETTERS',
@@ -99,7 +97,7 @@ async function forEachDeadLetter(
   })
 }
 
-/** Throws for an unknown group or a topic that holds no dead letters, where "no letters wait" would be misleading. */
+/** Throws for an unknown group or a topic of other records, where "has no dead letters" would be misleading. */
 async function refuseWrongNames(client: Client, topic: string, group: string | undefined): Promise<void> {
   const hasOne = async (options: Partial<ConsumerOptions>, isWanted: (record: ConsumedRecord) => boolean) => {
     for await (const record of client.consumer({ topic, untilEnd: true, ...options }).records()) return isWanted(record)
@@ -109,7 +107,7 @@ async function refuseWrongNames(client: Client, topic: string, group: string | u
   if (isOther && !(await hasOne({ filter: `"${deadLetterPrefix}topic" in headers` }, isDeadLetter))) {
     const names = (await client.admin().listTopics()).map(({ name }) => name)
     const likely = names.find((name) => name.startsWith(`${topic}.`) && /dead|dlq/i.test(name))
-    throw new StreamBusError('USAGE', `the records of ${topic} are no dead letters`, {
+    throw new StreamBusError('USAGE', `the records of ${topic} are not dead letters`, {
       remedy: likely === undefined ? 'Give the topic that is in deadLetters.' : `Did you mean "${likely}"?`,
     })
   }
@@ -140,12 +138,12 @@ export async function showDeadLetters(
     return ++shown < maxMessages && place === undefined
   })
   if (shown > 0) return
-  if (place === undefined) return printStderr(`no letters wait in ${topic}`)
-  throw new StreamBusError('OFFSET_OUT_OF_RANGE', `no letter waits at ${place} of ${topic}`, {
+  if (place === undefined) return printStderr(`${topic} has no dead letters`)
+  throw new StreamBusError('OFFSET_OUT_OF_RANGE', `${topic} has no dead letter at ${place}`, {
     remedy:
       ofOriginal === undefined
         ? `It may have been sent back. See \`streambus dead-letters list ${quoted(topic)}\`.`
-        : `The job or record ${place} has its letter at ${ofOriginal}. Ask for that.`,
+        : `The job or record ${place} has its dead letter at ${ofOriginal}. Ask for that.`,
   })
 }
 
@@ -231,7 +229,7 @@ export async function redriveDeadLetters(
       }
       const pace = rate === undefined ? undefined : new Pace(rate)
       const textOf = (seconds: number) =>
-        progressText({ done: tally.count, total: found.count, unit: 'letters' }, seconds)
+        progressText({ done: tally.count, total: found.count, unit: 'dead letters' }, seconds)
       const line = isShown ? new ProgressLine(textOf) : undefined
       await sendBack(client, topic, {
         filter,
@@ -274,7 +272,7 @@ export class DeadLetterCounts {
   }
 
   text(): string {
-    const texts = Array.from(this.groups, ([group, count]) => `${countOf(count, 'letter')} back to group ${group}`)
+    const texts = Array.from(this.groups, ([group, count]) => `${countOf(count, 'dead letter')} back to ${group}`)
     // The name of a group comes from a header of the letter, which may hold anything.
     return visibleInLine(texts.join(', '))
   }
@@ -285,12 +283,13 @@ function report(invocation: Invocation, topic: string, tally: DeadLetterCounts, 
   const groups = Object.fromEntries(tally.groups)
   if (invocation.isJson)
     printJson({ topic, sent: isDry ? 0 : count, dryRun: isDry, groups, withoutGroup, ...(missing > 0 && { missing }) })
-  else if (count === 0) printStderr(`no letters wait in ${topic} that can be sent back`)
+  else if (count === 0) printStderr(`${topic} has no dead letters that can be sent back`)
   else printLine(`${isDry ? 'would send' : 'sent'} ${tally.text()}`)
   const remedy = '--to-topic adds them to it again, where all its readers get them'
-  if (missing > 0) notice(invocation, `the topic no longer has the jobs of ${countOf(missing, 'letter')}; ${remedy}`)
+  if (missing > 0)
+    notice(invocation, `the topic no longer has the jobs of ${countOf(missing, 'dead letter')}; ${remedy}`)
   if (withoutGroup === 0) return
-  const text = `${countOf(withoutGroup, 'letter')} can't be sent back: they come from flows, or had no group`
+  const text = `${countOf(withoutGroup, 'dead letter')} can't be sent back: they come from flows, or had no group`
   notice(invocation, text)
 }
 

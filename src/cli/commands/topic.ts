@@ -188,7 +188,7 @@ function printTopic(
   ])
   printTable(heads, rows, { isAllNumbers: true })
   if (Object.keys(topic.configs).length === 0) {
-    return printStderr('\nTo see the configuration, you need the right describeConfigs on this topic.')
+    return printStderr('\nTo see the configuration, you need the describeConfigs permission on this topic.')
   }
   printLine('')
   printHeading('configuration')

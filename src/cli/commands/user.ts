@@ -29,7 +29,7 @@ export async function createUser(invocation: Invocation, name: string, options: 
   const newToken = withoutToken ? undefined : { expiresInMs }
   await edit(invocation, { name, expect: 'new', ...fields, newToken }, `created user ${name}`)
   if (invocation.isJson || fields.roles?.length) return
-  printStderr(`To give it rights: ${invocation.typed} acl add ${quoted(name)} --team PREFIX`)
+  printStderr(`To give it permissions: ${invocation.typed} acl add ${quoted(name)} --team PREFIX`)
 }
 
 export function setUser(invocation: Invocation, name: string, fields: UserFields): Promise<void> {
@@ -146,7 +146,7 @@ async function userNamed(client: Client, name: string): Promise<UserView> {
   const [user] = await describeRows(client, 'users', { name })
   if (user !== undefined) return user
   const remedy = name.includes(':')
-    ? "The cluster doesn't store a provider's users. See `streambus acl explain` for their rights."
+    ? "The cluster doesn't store a provider's users. See `streambus acl explain` for their permissions."
     : 'See `streambus user list`.'
   throw new StreamBusError('RESOURCE_NOT_FOUND', `there is no user "${name}"`, { remedy })
 }

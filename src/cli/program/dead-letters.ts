@@ -7,15 +7,15 @@ import { asCount, asPlace, asRate } from '../arguments.js'
 import { type CliEnvironment, invocationOf } from '../environment.js'
 import { examples } from './examples.js'
 
-const group = ['-g, --group <GROUP>', 'only letters of this group'] as const
-const filter = ['--filter <FILTER>', 'only letters that match; see docs/using/filters.md'] as const
+const group = ['-g, --group <GROUP>', 'only those of this queue or group'] as const
+const filter = ['--filter <FILTER>', 'only those that match; see docs/using/filters.md'] as const
 
 export function addDeadLetters(program: Command, environment: CliEnvironment): void {
   const letters = program.command('dead-letters').description('show records that consumers gave up on, and retry them')
   const list = letters
     .command('list')
     .argument('<TOPIC>')
-    .description('show how many dead letters wait, and why they failed')
+    .description('show how many dead letters there are, and their causes')
     .option(...group)
     .option(...filter)
     .action(async (topic, options, command) => {
@@ -28,7 +28,7 @@ export function addDeadLetters(program: Command, environment: CliEnvironment): v
     .argument('<TOPIC>')
     .argument('[PLACE]', 'partition and offset, as list prints them', asPlace)
     .description('show dead letters with their reason, headers and value')
-    .option('-n, --max-messages <N>', 'stop after N letters', asCount, 10)
+    .option('-n, --max-messages <N>', 'stop after N dead letters', asCount, 10)
     .option(...group)
     .option(...filter)
     .action(async (topic, place, options, command) => {
@@ -45,7 +45,7 @@ export function addDeadLetters(program: Command, environment: CliEnvironment): v
     .description('send dead letters back to the group that failed; no other reader gets them')
     .option(...group)
     .option(...filter)
-    .option('--rate <N>', 'send at most N letters a second', asRate)
+    .option('--rate <N>', 'send at most N dead letters a second', asRate)
     .option('--to-topic', "if a queue's topic has deleted a job, add it again; all its readers get it")
     .option('--dry-run', 'only count them')
     .option('-y, --yes', "don't ask for confirmation")

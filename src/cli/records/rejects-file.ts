@@ -77,7 +77,7 @@ export class RejectsFile {
 
   private unwritable(cause: unknown): StreamBusError {
     const what = `--rejects ${this.path} can't be written (${(cause as { code?: string }).code})`
-    return new StreamBusError('USAGE', what, { cause, remedy: 'Check its folder, its rights and the free space.' })
+    return new StreamBusError('USAGE', what, { cause, remedy: 'Check its folder, its permissions and the free space.' })
   }
 }
 

@@ -51,7 +51,7 @@ export const foreignOptions: Readonly<Record<string, Readonly<Record<string, str
     autoCommitInterval: 'Leave it out: positions are stored as records are finished.',
     eachBatchAutoResolve: 'Leave it out: a batch is finished when the promise of eachBatch resolves.',
   },
-  'add(value, options)': {
+  'add(value, options), which takes no job name,': {
     attempts: 'Use work({ retry: { attempts } }, handler).',
     backoff: "Use work({ retry: { backoff: '1s..1m' } }, handler).",
     jobId: 'Leave it out: add() returns the id, and jobs are not deduplicated.',

@@ -380,7 +380,7 @@ function rangeOf(item: Item): { offset: number; lastOffset: number } {
 
 /** The topic seems to be meant for something else, perhaps for other consumers of this group. */
 function strangerWarning({ topic, partition, offset }: ConsumedRecord): StreamBusError {
-  const message = `${topic} has records that are no dead letters, such as ${offset} of partition ${partition}`
+  const message = `${topic} has records that are not dead letters, such as ${offset} of partition ${partition}`
   const remedy = 'This consumer skips them. Name a topic in deadLetters that is for dead letters only.'
   return new StreamBusError('PROCESSING_FAILED', message, { remedy })
 }

@@ -130,7 +130,7 @@ export function checkDeadLetterTopic(deadLetters: string, { topic, topics }: Con
       : topic === deadLetters || topics?.includes(deadLetters)
   if (!isRead) return
   throw new StreamBusError('USAGE', `deadLetters is "${deadLetters}", which the consumer reads itself`, {
-    remedy: 'Name a topic that it does not read. Letters that are sent back come anyway.',
+    remedy: 'Name a topic that it does not read. Dead letters that are sent back come anyway.',
   })
 }
 

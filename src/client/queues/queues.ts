@@ -77,7 +77,7 @@ export class OpenQueue<Value, Key> {
     const { client } = this
     // A third argument reveals BullMQ's add(name, data, options).
     if (argumentCount > 2) throw new StreamBusError('USAGE', 'add() got three arguments', { remedy: noName })
-    client.connection.checkOptions('add(value, options)', options, addNames)
+    client.connection.checkOptions('add(value, options), which takes no job name,', options, addNames)
     const { signal } = options
     const nowMs = Date.now()
     const delayMs = delayOf(options, nowMs)
@@ -206,7 +206,7 @@ export class OpenQueue<Value, Key> {
     const { group } = this.name
     const { deadLetterTopic } = await this.describe({ signal: options.signal })
     if (deadLetterTopic === '') {
-      const remedy = 'Set errors.deadletterqueue.topic.name, and check your right to read that topic.'
+      const remedy = 'Set errors.deadletterqueue.topic.name, and check that you may read that topic.'
       throw new StreamBusError('USAGE', `queue ${group} has no dead-letter topic that you may see`, { remedy })
     }
     const counts = { sent: 0, missing: 0 }

@@ -28,6 +28,8 @@ const sureForMs = 0.6 * lockMs
 const maxBlockedMs = 50
 const confirmAfterMs = 1000
 const warningPauseMs = 10_000
+/** Within one such pause. Further failures are only counted. */
+const maxLoggedFailures = 10
 
 export interface WorkedQueue<Value, Key> {
   readonly group: string
@@ -59,6 +61,8 @@ export class Worker<Value, Key> {
   private failure: unknown
   private wake: (() => void) | undefined
   private stopTimer: ReturnType<typeof setTimeout> | undefined
+  private failedCount = 0
+  private failedTimer: ReturnType<typeof setTimeout> | undefined
 
   constructor(queue: WorkedQueue<Value, Key>, plan: WorkPlan, handler: JobHandler<Value, Key>) {
     const { group, topic } = queue
@@ -67,9 +71,7 @@ export class Worker<Value, Key> {
     const random = Array.from(crypto.getRandomValues(new Uint8Array(8)), (byte) => byte.toString(16).padStart(2, '0'))
     const names = [connection.clientName.slice(0, 30), connection.platform.processName?.() ?? '', random.join('')]
     const worker = names.join(' ').replace(/[^\w.-]+/g, '-')
-    const onError =
-      plan.onError ??
-      ((error, { id, attempt }) => this.warn('failed', `attempt ${attempt} of job ${id} failed: ${reasonOf(error)}`))
+    const onError = plan.onError ?? ((error, { id, attempt }) => this.logFailure(error, id, attempt))
     this.queue = queue
     this.connection = connection
     this.name = { group, topic: topic.name, worker }
@@ -116,6 +118,7 @@ export class Worker<Value, Key> {
       clearTimeout(this.stopTimer)
       this.runner.close()
       this.renewal.end()
+      this.logFailedCount()
     }
     if (this.failure !== undefined) throw this.failure as Error
   }
@@ -310,10 +313,26 @@ export class Worker<Value, Key> {
     this.stop()
   }
 
+  private logFailure(error: unknown, id: string, attempt: number): void {
+    if (++this.failedCount === 1) this.failedTimer = setTimeout(() => this.logFailedCount(), warningPauseMs)
+    if (this.failedCount <= maxLoggedFailures) this.log(`attempt ${attempt} of job ${id} failed: ${reasonOf(error)}`)
+  }
+
+  private logFailedCount(): void {
+    const more = this.failedCount - maxLoggedFailures
+    this.failedCount = 0
+    clearTimeout(this.failedTimer)
+    if (more > 0) this.log(`${more} more failed; pass onError to work() to see every failed attempt`)
+  }
+
   private warn(kind: string, text: string): void {
     const nowMs = Date.now()
     if (nowMs < (this.warnedMs.get(kind) ?? 0) + warningPauseMs) return
     this.warnedMs.set(kind, nowMs)
+    this.log(text)
+  }
+
+  private log(text: string): void {
     console.warn(`streambus: queue ${this.name.group}: ${text}`)
   }
 }

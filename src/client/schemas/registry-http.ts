@@ -63,7 +63,7 @@ export async function ask<Result>(locate: Locate, path: string, body?: object): 
 function errorOf(status: number, message: string): StreamBusError {
   if (status === 409 || status === 422) return new StreamBusError('USAGE', message, { remedy: 'Change the schema.' })
   if (status === 401 || status === 403) {
-    const remedy = "Check the token. Registering takes the right to write to the subject's topic."
+    const remedy = "Check the token. Registering needs permission to write to the subject's topic."
     return new StreamBusError('TOPIC_AUTHORIZATION_FAILED', message, { remedy })
   }
   const isPassing = [0, 408, 429].includes(status) || status >= 500

@@ -165,8 +165,11 @@ export class Attempts {
   private networkError(error: Error): StreamBusError {
     // Node's fetch wraps the system's error.
     const cause = error instanceof TypeError && error.cause instanceof Error ? error.cause : error
-    const { name, what, remedy } = this.endpoint.platform.causeOf(cause, this.server.startsWith('https'))
-    return new StreamBusError(name, `the request to ${this.server} failed: ${what}`, { cause, remedy })
+    const isSecure = this.server.startsWith('https')
+    const { name, what, remedy } = this.endpoint.platform.causeOf(cause, isSecure)
+    // A browser's fetch throws a TypeError that never says why.
+    const hint = cause instanceof TypeError && !isSecure ? '; if the broker uses TLS, write wss://HOST:PORT' : ''
+    return new StreamBusError(name, `the request to ${this.server} failed: ${what}${hint}`, { cause, remedy })
   }
 }
 

@@ -87,7 +87,7 @@ User:ops             *     CLUSTER           kafka-cluster  LITERAL             
     [entry('name: a, resource_name: b'), 'acls:2: name is given twice'],
     [entry('name: 007'), 'acls:2: name is read as 7'],
     [entry('name: *all'), 'acls:2: Unresolved alias'],
-    [entry('name: shop.*, permission: deny'), 'acls:2: the * in "shop.*" is no wildcard'],
+    [entry('name: shop.*, permission: deny'), 'acls:2: the * in "shop.*" is not a wildcard'],
     [csv.replace('Deny,*', 'Deny,10.0.0.7'), 'acls:3: the host is "10.0.0.7"'],
     [csv.replace('Deny', ''), 'acls:3: permission is missing'],
     [csv.replace('User:ops', 'RedpandaRole:ops'), 'acls:4: principal is "RedpandaRole:ops"'],

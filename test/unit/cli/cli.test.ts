@@ -191,7 +191,7 @@ describe('command line', () => {
     for (const command of ['produce', 'consume']) {
       const { exitCode, stderr } = await run([command, 'invoices'], { stdin: 'x\n' })
       expect(exitCode).to.equal(1)
-      expect(stderr).to.contain('lacks the right').and.not.contain('there is no topic')
+      expect(stderr).to.contain('has no permission').and.not.contain('there is no topic')
     }
     broker.forbidden.clear()
   })

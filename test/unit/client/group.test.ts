@@ -411,7 +411,7 @@ describe('a group', () => {
       })
     }
 
-    it('warns of records that are no dead letters in the topic that it took for theirs', async () => {
+    it('warns of records that are not dead letters in the topic that it took for theirs', async () => {
       await fill('orders', 1, 2)
       await fill('invoices', 1, 3)
       const seen: string[] = []
@@ -419,7 +419,7 @@ describe('a group', () => {
       await member({ untilEnd: true }).run({ deadLetters: 'invoices', eachRecord })
       expect(seen).to.deep.equal(['orders-0/0', 'orders-0/1'])
       expect(warnings.map(({ message }) => message)).to.deep.equal([
-        'invoices has records that are no dead letters, such as 0 of partition 0',
+        'invoices has records that are not dead letters, such as 0 of partition 0',
       ])
     })
 

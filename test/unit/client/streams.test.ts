@@ -3,6 +3,7 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
+import { Attempts } from '#src/client/streams/attempts.js'
 import type { Carrier } from '#src/client/streams/carriers/carrier.js'
 import { SharedCarrier, type WorkerListener } from '#src/client/streams/carriers/shared-carrier.js'
 import { TabAdapter } from '#src/client/streams/carriers/tab-adapter.js'
@@ -30,6 +31,18 @@ describe('the stream client', () => {
       Reflect.deleteProperty(performance, 'now')
     }
     expect(seen).to.deep.equal(['t1 1', 't1 2', 't1 2', 't1 3', 't3 3'])
+  })
+
+  it("suggests TLS when a browser's request without it fails", async () => {
+    const platform = { prepare() {}, causeOf: ({ message }) => ({ name: 'NETWORK_EXCEPTION', what: message }) }
+    const carrier = { send: () => Promise.reject(new TypeError('Failed to fetch')) }
+    const parts = { platform, carrier, closed: signal, watch: { add() {} }, credentials: { get: async () => 't' } }
+    const messageAt = (current: string) =>
+      new Attempts({ ...parts, brokers: { current, failed() {}, othersThan: () => [] } } as any)
+        .complete({ method: 'GET' }, 0)
+        .catch(({ message }) => message)
+    expect(await messageAt('http://localhost:9411')).to.match(/Failed to fetch; .* TLS, write wss:/)
+    expect(await messageAt('https://localhost:9411')).to.match(/Failed to fetch$/)
   })
 
   it('parses events that are split anywhere, and holds back an unfinished one', () => {

@@ -28,10 +28,10 @@ describe("an audit entry's sentence", () => {
   it('tells the four changes of a right apart', () => {
     const deny = { permission: 'deny', operation: 'all' }
     expect([acl('set'), acl('delete'), acl('set', deny), acl('delete', deny)].map((one) => ofRows(one))).to.eql([
-      'ann granted User:bob the right to read topic “pay”.',
-      'ann revoked from User:bob the right to read topic “pay”.',
-      'ann denied User:bob the right to do anything with topic “pay”.',
-      'ann stopped denying User:bob the right to do anything with topic “pay”.',
+      'ann granted User:bob permission to read topic “pay”.',
+      'ann revoked from User:bob permission to read topic “pay”.',
+      'ann denied User:bob permission to do anything with topic “pay”.',
+      'ann stopped denying User:bob permission to do anything with topic “pay”.',
     ])
     expect(ofRows(...Array(5).fill(acl('set')))).to.match(/“pay”, and applied 3 more changes\.$/)
   })

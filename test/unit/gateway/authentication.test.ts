@@ -226,7 +226,7 @@ for (const frontEnd of frontEnds) {
           resourceName: 't',
           outcome: 'denied',
           error: 'TOPIC_AUTHORIZATION_FAILED',
-          details: { message: 'writer (roles produce; topics t) lacks the right to delete topic "t"' },
+          details: { message: 'writer (roles produce; topics t) has no permission to delete topic "t"' },
         },
         {
           principal: 'writer',
@@ -237,7 +237,7 @@ for (const frontEnd of frontEnds) {
           outcome: 'denied',
           error: 'TOPIC_AUTHORIZATION_FAILED',
           details: {
-            message: 'writer (roles produce; topics t) lacks the right to delete the topic of partition id 1',
+            message: 'writer (roles produce; topics t) has no permission to delete the topic of partition id 1',
           },
         },
       ])

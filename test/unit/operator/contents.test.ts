@@ -180,7 +180,7 @@ describe("the operator's topics and users", () => {
     await apply('User out', {})
     const [id] = await idsOf('out')
     objects.delete('Secret out')
-    expect(await apply('User out', { disabled: true, acls: [acl('shop.*')] })).to.contain('is no wildcard')
+    expect(await apply('User out', { disabled: true, acls: [acl('shop.*')] })).to.contain('is not a wildcard')
     expect((await userOf('out')).disabled).to.equal(true)
     expect(await idsOf('out'))
       .to.have.length(1)

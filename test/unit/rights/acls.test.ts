@@ -96,7 +96,7 @@ describe('ACLs', () => {
   it('are named in a refusal, with a command that is safe to paste', () => {
     const principal = principalOf(rowsOf(['deny write topic a']))
     expect(refusal(principal, rowOf('AlterTopicConfig'), 'a')).to.include({
-      message: 'p lacks the right alterConfigs on topic "a"',
+      message: 'p has no alterConfigs permission on topic "a"',
       remedy: "Ask the broker's operator to run `streambus acl add User:p --operations alterConfigs --topic a`.",
     })
     expect(refusal(principal, rowOf('Produce'), 'a').remedy).to.include('`streambus acl explain p write topic a`')

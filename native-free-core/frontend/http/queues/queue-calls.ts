@@ -45,7 +45,7 @@ export async function open(call: Call, opening: Opening): Promise<OpenedQueue> {
 export function refusalOf(group: string, { refused, settings }: OpenedQueue): { message: string; remedy: string } {
   const kept = refused.map((name) => (name in settings ? `${name}=${settings[name]}` : `its ${name}`)).join(', ')
   return {
-    message: `queue ${shown(group)} keeps ${kept}, because changing that needs the right alterConfigs on its group`,
+    message: `queue ${shown(group)} keeps ${kept}, because changing that needs alterConfigs on its group`,
     remedy: "Ask the broker's operator to run `streambus queue set`, or leave these options out.",
   }
 }

@@ -29,7 +29,7 @@ const otherNames: Readonly<Record<number, string>> = {
  */
 const passingCodes = new Set([1, 5, 9, 14, 20, 25, 27, 36, 45, 46, 72, 74, 75, 78, 88, 103])
 
-const rights = 'Give the user the rights that docs/kafka/migration.md lists.'
+const rights = 'Give the user the permissions that docs/kafka/migration.md lists.'
 const remedies: Readonly<Record<string, string>> = {
   TOPIC_AUTHORIZATION_FAILED: rights,
   GROUP_AUTHORIZATION_FAILED: rights,
