@@ -95,7 +95,7 @@ describe('.github/workflows/ci.yml', () => {
 
   it('runs .ci/run on the Node.js that package.json requires', () => {
     const { run } = jobs
-    expect(run.steps.at(-1)?.run).to.match(/^sudo .* \.ci\/run --job /m)
+    expect(run.steps.at(-1)?.run).to.match(/^sudo .* \.ci\/run .*"\$PART"$/m)
     const line = run.steps.flatMap((step) => step.with?.['node-version'] ?? [])
     expect(line.map((major) => `>=${Number(major)}`)).to.deep.equal([JSON.parse(readText('package.json')).engines.node])
   })
