@@ -50,8 +50,12 @@ describe('a stored archive', () => {
   it('takes new points, so that a deleted topic comes back whole and continues at its end', async () => {
     await one.admin.createTopic({ name: 'orders', configs: tiered })
     await one.write('orders', 0, 100, 1000)
+    for (const group of ['kept', 'deleted']) await one.admin.resetOffsets(group, 3, { topic: 'orders' })
+    await one.admin.deleteGroup('deleted')
     await one.admin.deleteTopic('orders')
     await one.restore({ topics: ['orders'] })
+    expect((await one.admin.describeGroup('kept')).partitions[0].committedOffset).to.equal(3)
+    expect((await one.admin.listGroups()).map(({ group }) => group)).not.to.include('deleted')
     await one.write('orders', 100, 1)
     expect(await one.read('orders')).to.deep.equal(numbered(0, 101))
     const metrics = () => fetch(`http://127.0.0.1:${one.broker.port}/metrics`).then((answer) => answer.text())

@@ -8,6 +8,7 @@ import { codecNames, forEachBatch } from '#core/storage/log/record-batch.js'
 import { type Broker, startBroker } from '#src/broker/start-broker.js'
 import { type Client, connect } from '#src/client/index.js'
 import { until } from '../support/cluster-fixture.js'
+import { errorOf } from '../support/failures.js'
 import { fetchRequest, KafkaClient } from '../support/kafka-client.js'
 import { consumeAll, KeyedHistory, recordsIn, recordsOnDisk } from '../support/keyed-history.js'
 
@@ -150,5 +151,24 @@ describe('a compacted topic', () => {
     await until('metrics', async () =>
       /compaction_removed_records_total\S* 50\d\d/.test(await (await http('/metrics')).text()),
     )
+  })
+
+  it('keeps a committed record that only aborted ones follow', async () => {
+    await client.admin().createTopic({ name: 'bank', configs: { 'cleanup.policy': 'compact' } })
+    const producer = client.producer({ transactionalId: 'bank' })
+    const recordOf = (value: string | null, key = 'k') => ({ topic: 'bank', key, value })
+    const values = async () => (await consumeAll(client, { topic: 'bank' })).map(({ value }) => value)
+    for (const value of ['old', 'kept']) await producer.transaction((tx) => tx.send(recordOf(value)))
+    await errorOf(
+      producer.transaction(async (tx) => {
+        await tx.sendBatch([recordOf('aborted'), recordOf(null)])
+        throw new Error('on purpose')
+      }),
+    )
+    await client.producer().send(recordOf('last', 'other'))
+    await until('the transactions have ended', async () => (await values()).includes('last'))
+    await client.admin().alterTopicConfig('bank', eager)
+    await until('it is compacted', async () => !(await values()).includes('old'))
+    expect(await values()).to.deep.equal(['kept', 'last'])
   })
 })

@@ -385,28 +385,6 @@ describe('transactions', () => {
     expect(await client.admin().describeGroup('signalled')).to.deep.include({ members: [], lagRecords: 0 })
   })
 
-  it('keeps committed records and drops aborted ones in a compacted topic', async () => {
-    const configs = {
-      'cleanup.policy': 'compact',
-      'segment.ms': 50,
-      'min.cleanable.dirty.ratio': 0.01,
-      'delete.retention.ms': 0,
-    }
-    await create('compacted', 1, configs)
-    const producer = producerOf('compacted')
-    for (const value of ['old', 'kept']) await commit(producer, { topic: 'compacted', key: 'k', value })
-    await abort(
-      producer,
-      { topic: 'compacted', key: 'k', value: 'aborted' },
-      { topic: 'compacted', key: 'k', value: null },
-    )
-    await until('it is compacted', async () => {
-      await client.producer().send({ topic: 'compacted', key: 'other', value: 'other' })
-      return !(await read('compacted')).includes('old')
-    })
-    expect((await read('compacted')).filter((value) => value !== 'other')).to.deep.equal(['kept'])
-  })
-
   it('reads past more aborted transactions than one fetch can name, also from segments after a restart', async () => {
     await create('crowded')
     const producers = upTo(140).map((index) => producerOf(`crowd-${index}`))

@@ -21,6 +21,7 @@ class LogHistory {
   /** By index. */
   private readonly expected: SetEntry[] = []
   private term = 1
+  private vote = 0
 
   constructor(random: Random) {
     this.random = random
@@ -42,8 +43,10 @@ class LogHistory {
     const { log, random } = this
     const dice = random.below(100)
     if (dice < 35) this.append(log.lastIndex + 1)
-    else if (dice < 42 && log.writeVote(this.term + 1, this.term + 1)) {
+    else if (dice < 42 && log.writeVote(this.term + 1, 0)) {
       this.term++
+      // A copy may learn of a term before it votes in it.
+      this.vote = log.writeVote(this.term, this.term) ? this.term : 0
       this.append(random.between(log.appliedIndex, log.lastIndex) + 1)
     } else if (dice < 55) log.carry()
     else if (dice < 80) {
@@ -77,7 +80,7 @@ class LogHistory {
   check(): void {
     const { log, term } = this
     const point = replayed(this.point, this.records)
-    expect([point.term, point.vote]).to.deep.equal([term, term === 1 ? 0 : term])
+    expect([point.term, point.vote]).to.deep.equal([term, this.vote])
     expect(point.base.index).to.be.at.most(log.appliedIndex)
     expect(textOf(point.entries)).to.equal(textOf(this.expected.slice(point.base.index + 1, log.lastIndex + 1)))
     // A second crash before the journal is emptied. Its last record may have been in the page cache only.

@@ -3,6 +3,7 @@
  * Runs on: the test process, a shard inline on a disk in memory.
  */
 import { expect } from 'chai'
+import { PowerCut } from '../../../bench/support/memory-disk.js'
 import { OneTopic, startMs } from '../../../bench/support/one-topic.js'
 
 /** What is synced while a folder is recovered that was killed with a record in its journal. */
@@ -35,5 +36,26 @@ describe('the syncs of recovery', () => {
     const { whole, single } = syncsOf(together, true)
     expect(whole).to.equal(0)
     expect(single).to.be.greaterThan(0)
+  })
+
+  it('come before the journal is emptied, so a power cut at any call loses nothing', () => {
+    for (let cutAt = 0, isCut = true; isCut; cutAt++) {
+      const one = new OneTopic(cutAt)
+      one.start({ flush: 'commit' })
+      one.produce()
+      one.cutPower()
+      let calls = 0
+      one.fault = () => (calls++ === cutAt ? 'power cut' : undefined)
+      try {
+        one.start({ flush: 'commit' })
+      } catch (error) {
+        if (!(error instanceof PowerCut)) throw error
+      }
+      isCut = calls > cutAt
+      one.fault = () => undefined
+      one.cutPower()
+      one.start({ flush: 'commit' })
+      expect(one.bounds(), `after a cut at call ${cutAt}`).to.deep.equal([0, 1])
+    }
   })
 })

@@ -1,8 +1,9 @@
 /**
- * The index of aborted transactions across several files.
+ * The index of aborted transactions: its files, and what a read takes from it.
  * Runs on: the test process, a disk in memory.
  */
 import { expect } from 'chai'
+import { abortedWindow } from '#core/storage/transactions/aborted.js'
 import { AbortedIndex } from '#workers/shared/segmented-log/aborted-index.js'
 import { MemoryDisk } from '../../../bench/support/memory-disk.js'
 import { Random } from '../../../bench/support/random.js'
@@ -36,5 +37,11 @@ describe('the index of aborted transactions', () => {
     expect(disk.list('/log')).to.have.lengthOf(1)
     index.trim(4 * count, 2 * perFile)
     expect(numbersFrom(0, 2 * perFile), 'the newest file stays').to.have.lengthOf(perFile)
+  })
+
+  it('gives a read the long transaction that was aborted after a later, short one', () => {
+    const short = { producerId: 1, firstOffset: 5, markerOffset: 6, stableOffset: 0 }
+    const long = { producerId: 2, firstOffset: 0, markerOffset: 7, stableOffset: 8 }
+    expect(abortedWindow([short, long], 3, 10)).to.deep.equal({ aborted: [long], endOffset: 3 })
   })
 })
