@@ -191,9 +191,10 @@ describe('a write whose answer is lost', () => {
     it('is told apart from another request with the same Producer-Seq', async () => {
       const records = `/v1/topics/${topic}/records`
       const lines = { 'content-type': 'application/x-ndjson' }
+      const nowMs = Date.now()
       for (const [path, body, otherPath, other, type] of [
         [records, { value: 'a' }, records, { value: 'b' }, {}],
-        [records, { value: 'c', timestamp: Date.now() }, records, { value: 'c', timestamp: Date.now() - 1 }, {}],
+        [records, { value: 'c', timestamp: nowMs }, records, { value: 'c', timestamp: nowMs - 1 }, {}],
         [records, '{"value":"d"}', records, '{"value":"e"}', lines],
         [`${records}?key=k`, 'f', `${records}?key=l`, 'f', {}],
         [`/v1/queues/${topic}/jobs`, { value: 'g' }, `/v1/queues/${topic}/jobs`, { value: 'h' }, {}],
