@@ -3,10 +3,10 @@
  */
 
 /** Most tests in these folders of test/unit start a server or a process. */
-const slowerUnits = ['bench', 'cli', 'client', 'conformance', 'gateway', 'grpc', 'http', 'kafka', 'oidc']
+const slowerUnits = ['bench', 'cli', 'client', 'conformance', 'gateway', 'grpc', 'http', 'kafka', 'oidc', 'operator']
 
 /** These try the main interfaces on a real broker. */
-const endToEnd = ['scenario/cli', 'scenario/kill', 'scenario/queues', 'scenario/http', 'unit/kafka/records']
+const endToEnd = ['scenario/cli', 'scenario/queues', 'scenario/http', 'unit/kafka/records']
 
 /** `source` is a path such as `test/unit/ring/ring.test.ts`. */
 export function isQuick(source: string): boolean {
