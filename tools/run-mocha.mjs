@@ -111,10 +111,10 @@ export async function runMocha({ specs, args = [], onOutput }) {
   const isOf = (suites) => specs.some((spec) => new RegExp(`[/\\\\]test[/\\\\](${suites})[/\\\\]`).test(spec))
   // These tests first download and build their programs.
   const patience = isOf('kafka|engines') ? ['--timeout', '400000'] : []
-  // A machine's own list of certificates costs each Node.js that starts 60 ms. The tests start hundreds, and only those
-  // of test/compat and test/kafka connect to other machines.
+  // A machine's own list of certificates costs each Node.js that starts 60 ms. The tests start hundreds, and only these
+  // suites download packages.
   const { NODE_EXTRA_CA_CERTS: _, ...withoutCertificates } = process.env
-  const inherited = isOf('compat|kafka') ? process.env : withoutCertificates
+  const inherited = isOf('browser|compat|kafka|schemas') ? process.env : withoutCertificates
   const child = spawn(process.execPath, [mocha, '--reporter', reporter, ...patience, ...args, ...specs], {
     cwd: root,
     stdio: onOutput ? ['ignore', output, output] : 'inherit',
