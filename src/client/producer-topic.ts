@@ -2,7 +2,6 @@
  * What a producer knows of one topic, and the records that wait until its partitions are known.
  * Runs on: main thread of clients, browsers. Touches: the topic cache, the topic's slots in the batch sender.
  */
-/* oxlint-disable no-unused-labels */
 import { backoffMs, retryBackoff } from '#core/client/backoff.js'
 import { StickyPartitioner } from '#core/client/partitioner.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
@@ -168,6 +167,7 @@ export class ProducerTopic {
     const held = this.takeHeld(count)
     const writtenCount = held.filter(({ resolve }) => resolve === undefined).length
     if (writtenCount > 0) this.host.failed(this, writtenCount, error)
+    // oxlint-disable-next-line no-unused-labels -- The bundles for browsers leave this statement out.
     withSpans: for (const { record } of held) record[endSpan]?.(error)
     for (const { resolve } of held) resolve?.(rejectAtCaller(error))
   }

@@ -98,6 +98,7 @@ export class PlainBatches {
   /** Returns the header and the records, or undefined if the batch must stay compressed. */
   private async unpack(batch: Uint8Array): Promise<[Uint8Array, Uint8Array] | undefined> {
     const stored = new RecordBatchView(batch)
+    // The client gets such a batch as it is stored, and reports the damage or the missing codec itself.
     const records = await openStoredBatch(stored, this.options)?.catch(() => undefined)
     if (records === undefined) return undefined
     // This copies even a Buffer, whose `slice` would return a view.

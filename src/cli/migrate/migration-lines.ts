@@ -119,8 +119,10 @@ export function verdictLines(
   const rest = problems.length > 0 ? 'Waiting.' : 'The records are copied; checking groups and settings.'
   const known = behind === 0 ? rest : `Copying: ${countOf(behind, 'record')} to go${rate}${outlook}.`
   const state = topics.length === 0 || !isCounted ? unknown : known
+  // `migrate finish` does the switch itself, once it is safe.
+  const advice = finishCommand === undefined ? '' : "Don't switch yet. "
   return [
-    `Don't switch yet. ${phase === 'blocked' ? 'A problem needs you.' : state}`,
+    `${advice}${phase === 'blocked' ? 'A problem needs you.' : state}`,
     ...indented(problems.slice(0, 3).map(problemText)),
     ...indented(
       furthest.length < 2 || !isCounted

@@ -11,10 +11,11 @@ import { whenSlow } from '#src/tools/migrate/tasks.js'
 
 const route = { source: { name: 'Kafka' }, target: { name: 'StreamBus' } } as Route
 
-function verdictAt(behind: number): string | undefined {
+function verdictAt(behind: number, isFinishing = false): string | undefined {
   const progress = { phase: 'copying', topics: [{ name: 't', behind, isCounted: true }], groups: [], problems: [] }
+  const rates = { bytesPerSecond: 0, gainPerSecond: 0 }
   // It has only the fields that the first line is made from.
-  return verdictLines(route, progress as unknown as Progress, { bytesPerSecond: 0, gainPerSecond: 0 })[0]
+  return verdictLines(route, progress as unknown as Progress, rates, isFinishing ? undefined : 'finish')[0]
 }
 
 describe("a migration's lines", () => {
@@ -22,6 +23,10 @@ describe("a migration's lines", () => {
     expect(verdictAt(0)).to.equal("Don't switch yet. The records are copied; checking groups and settings.")
     expect(verdictAt(1)).to.equal("Don't switch yet. Copying: 1 record to go.")
     expect(verdictAt(50_000)).to.include('not catching up')
+  })
+
+  it("don't advise against the switch that `migrate finish` is making", () => {
+    expect(verdictAt(1, true)).to.equal('Copying: 1 record to go.')
   })
 
   it("show no figures for a topic that wasn't counted", () => {
