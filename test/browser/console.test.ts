@@ -309,7 +309,7 @@ describe('the console', function () {
     await room.page.goto(new URL('/groups/mailer', room.page.url()).href)
     await room.see('1 dead letter in mails.dead')
     await room.page.click('text=Send all back')
-    await room.page.locator('text=1 dead letter').waitFor({ state: 'detached' })
+    await room.page.locator('text=1 dead letter in mails.dead').waitFor({ state: 'detached' })
     await room.see('consume mails --group mailer')
     await room.see('Its lag includes 4 records in mails.dead')
     isFixed = true
