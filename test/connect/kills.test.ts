@@ -11,7 +11,9 @@ import { threeBrokers } from '../kafka/brokers.js'
 import { killPrograms } from '../kafka/program.js'
 import { followNew, TestWorker } from './workers.js'
 
-describe('the PostgreSQL connector under kill -9', () => {
+describe('the PostgreSQL connector under kill -9', function () {
+  // Each wait has a limit of its own, and a test that copies 300,000 rows has many of them.
+  this.timeout(400_000)
   let brokers: Awaited<ReturnType<typeof threeBrokers>>
   let postgres: Postgres
   let worker: TestWorker

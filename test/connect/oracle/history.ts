@@ -37,6 +37,7 @@ export class History {
   private readonly settings: Record<string, string>
   private followedCount: number
   private isUnsafe = false
+  private readonly followedFixes = new Set<string>()
   private connection: pg.Client | undefined
 
   constructor(stage: Stage, seed: number) {
@@ -280,7 +281,7 @@ export class History {
     if (trouble !== undefined || gaps.length === 0) return trouble
     for (const { reason, fix } of gaps) {
       this.log.push(`-- gap: ${reason}. ${fix ?? ''}`)
-      if (fix) await this.fix(`${reason}. ${fix}`)
+      if (fix) await this.fix(`${reason}. ${fix}`).then(() => this.followedFixes.add(fix))
     }
     const tables = [...new Set(gaps.flatMap((gap) => (gap.repair === 'recopy' && !gap.isAutomatic ? gap.table! : [])))]
     if (tables.length > 0) await repair(this.stage.manager, this.name, { action: 'recopy', tables }, () => {})
@@ -333,15 +334,20 @@ export class History {
     return keys.length === 0 ? undefined : `${table.name}: ${JSON.stringify(keys.slice(0, 3))}`
   }
 
-  /** `objection` returns undefined once the claim holds. */
+  /**
+   * `objection` returns undefined once the claim holds. A new remedy restarts the wait, because a table with many gaps
+   * shows their remedies one after another.
+   */
   private async eventually(
     claim: string,
     objection: () => Promise<string | undefined>,
     patienceMs = this.stage.patienceMs,
   ): Promise<void> {
-    for (const endMs = performance.now() + patienceMs; ; await delay(500)) {
+    for (let endMs = performance.now() + patienceMs; ; await delay(500)) {
+      const fixCount = this.followedFixes.size
       const text = await objection()
       if (text === undefined) return
+      if (this.followedFixes.size > fixCount) endMs = performance.now() + patienceMs
       if (performance.now() > endMs) throw new Error(`it never holds that ${claim}: ${text}`)
     }
   }
