@@ -179,6 +179,15 @@ describe('GroupCoordinator', () => {
         .with.property('name', 'UNKNOWN_MEMBER_ID')
     })
 
+    it('that leave during a rebalance also free the partitions that they were giving up', () => {
+      const [a, b] = [new Client('a'), new Client('b')]
+      a.join()
+      b.join()
+      expect(a.sync().revoked).to.have.length(2)
+      a.leave()
+      expect(numbersOf(b.sync().assigned)).to.have.members([0, 1, 2, 3])
+    })
+
     it('may leave twice, because the first answer was lost', () => {
       const a = new Client('a')
       a.join()

@@ -257,6 +257,7 @@ describe("transactions in Kafka's protocol", () => {
     await producer.end(5, true)
     await producer.client.ask('AddOffsetsToTxn', { ...producer.identity, groupId: 'offsets' })
     expect([await producer.offset(true), await producer.commitOffset(3, 9)]).to.deep.equal([7, 'NONE'])
+    expect([await producer.offset(true), await producer.offset(false)]).to.deep.equal(['unstable', 7])
     await producer.end(3, false)
     expect([await producer.commitOffset(3, 9), await producer.offset(true)]).to.deep.equal(['INVALID_TXN_STATE', 7])
   })
