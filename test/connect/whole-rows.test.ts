@@ -144,7 +144,8 @@ describe("the PostgreSQL connector's rows", function () {
     expect((await records(8)).at(-1)).to.equal('u id:1 1,1,large 1,2')
   })
 
-  it("aren't a difference for verify if they change between its snapshot and that read", async () => {
+  /** Runs `change` after verify has read the table, and before the worker reads the large values of three updates. */
+  async function differencesAround(change: string): Promise<string[]> {
     await sql(`${articles}; ${[1, 2, 3, 4].map(insert).join(';')}`)
     await start({ tables: 't', 'replica.identity': 'keep' }).logs('following')
     const { client } = stage.broker
@@ -163,11 +164,19 @@ describe("the PostgreSQL connector's rows", function () {
     )
     await Promise.race([tableRead.promise, verifying])
     // The worker sees this in the table at once, but in the stream only when the log is flushed.
-    await sql(`SET synchronous_commit = off;
-      DELETE FROM t WHERE id IN (1, 5); UPDATE t SET body = ${largeSql('new')} WHERE id = 2`)
+    await sql(`SET synchronous_commit = off; ${change}`)
     stage.worker.child.kill('SIGCONT')
     await verifying.finally(() => configure('RESET wal_writer_delay'))
-    expect(found).to.deep.equal(['missing {"id":4}'])
+    return found
+  }
+
+  it("aren't a difference for verify if they change between its snapshot and that read", async () => {
+    const change = `DELETE FROM t WHERE id IN (1, 5); UPDATE t SET body = ${largeSql('new')} WHERE id = 2`
+    expect(await differencesAround(change)).to.deep.equal(['missing {"id":4}'])
+  })
+
+  it("aren't a difference for verify if the table is truncated between its snapshot and that read", async () => {
+    expect(await differencesAround('TRUNCATE t')).to.deep.equal([])
   })
 
   it('are read from the table only when their transaction is visible there', async () => {

@@ -7,6 +7,7 @@
  *
  * An update whose large values the connector reads from the table can depend on such a transaction: it gets the newer
  * values, or is skipped if the row is gone. So in a table with large values, keys with later changes aren't judged.
+ * A TRUNCATE doesn't name the keys of skipped updates, so the comparison starts over after one.
  */
 import { setTimeout as delay } from 'node:timers/promises'
 import { failure, type Task } from '../connector.js'
@@ -16,7 +17,7 @@ import { select, withDatabase } from './database.js'
 import { hasLargeValues } from './large-values.js'
 import { lsnOf } from './pgoutput.js'
 import { familyOf, type FollowedTable, type Position, settingsAt } from './position.js'
-import { leavesOf, readShapes } from './shape.js'
+import { leavesOf, readShapes, type Shape } from './shape.js'
 import { primaryOf } from './slot.js'
 import { beginSnapshot, visibilityOf } from './table-rows.js'
 
@@ -88,6 +89,10 @@ function untilPassed(task: Task, sqlName: string, lsn: string): Promise<Position
   )
 }
 
+function filesOf(shapes: ReadonlyMap<number, Shape>): Set<number> {
+  return new Set(shapes.values().flatMap((shape) => leavesOf(shape).map(({ file }) => file)))
+}
+
 async function compare(
   task: Task,
   stored: Position,
@@ -96,10 +101,11 @@ async function compare(
 ): Promise<Verdict> {
   const { sqlName, topic } = family[0]!
   const { partitions } = await task.store.client.admin().describeTopic(topic)
+  const ids = family.map(({ id }) => id)
   let comparison: Comparison | undefined
   try {
     listener.onStep(() => comparison?.progress ?? 'waiting for open transactions')
-    const [lsn, isVisible, mayReread] = await withDatabase(task, async (database) => {
+    const [lsn, isVisible, mayReread, files] = await withDatabase(task, async (database) => {
       const { source } = await primaryOf(database)
       if (source !== stored.source)
         throw failure(
@@ -107,7 +113,6 @@ async function compare(
           "Use the worker's database.url.",
         )
       const lsn = await beginSnapshot(database, task)
-      const ids = family.map(({ id }) => id)
       const shapes = await readShapes(database, task, ids)
       if (!shapes.has(ids[0]!)) throw new Error(`there is no table ${sqlName}, or it was replaced just now`)
       const [seen] = await select<{ text: string }>(database, 'SELECT pg_current_snapshot()::text AS text')
@@ -116,13 +121,19 @@ async function compare(
       const mayReread = await hasLargeValues(database, leafIds)
       comparison = new Comparison(task, members)
       await comparison.readTables(database)
-      return [lsn, visibilityOf(seen!.text), mayReread] as const
+      return [lsn, visibilityOf(seen!.text), mayReread, filesOf(shapes)] as const
     })
     listener.onStep(() => 'waiting for the connector to catch up')
     await untilPassed(task, sqlName, lsn)
     // The topic must also have every change that the connector may have seen in the table by now.
-    if (mayReread)
-      await untilPassed(task, sqlName, await withDatabase(task, (database) => beginSnapshot(database, task)))
+    if (mayReread) {
+      const laterLsn = await withDatabase(task, async (database) => {
+        const lsn = await beginSnapshot(database, task)
+        if (files.isSubsetOf(filesOf(await readShapes(database, task, ids)))) return lsn
+        throw new Error(`${sqlName} was truncated or rewritten during the comparison`)
+      })
+      await untilPassed(task, sqlName, laterLsn)
+    }
     listener.onStep(() => comparison!.progress)
     await comparison!.readTopic({
       counts({ partition, offset }, transactionId) {
