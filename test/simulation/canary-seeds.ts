@@ -92,7 +92,7 @@ const lastFoundBy: Readonly<Record<string, number>> = {
   'restore-does-not-hold-the-horizon': 12,
   'swept-before-publishing': 17,
   'owner-is-not-read': 5,
-  'takeover-reads-before-it-claims': 89,
+  'takeover-reads-before-it-claims': 257,
   'standby-jumps-over-a-rewrite': 2,
   'promotion-does-not-leap': 3,
   'staged-copies-are-cleared-early': 2,
