@@ -3,7 +3,8 @@
  * Runs on: front-end threads. Touches: the metadata's image, the figures of topics.
  *
  * A search through 100,000 topics takes 25 ms, one slice per turn. Its result serves later pages and repeated requests
- * for 50 times as long as it took, so an open console costs at most 2 % of a core.
+ * for 50 times as long as it took, so an open console costs about 2 % of a core. A change of the metadata ends that
+ * early, because a paused page keeps the first answer that it gets after a change.
  */
 import { retentionMsOf } from '#core/base/config/topic-config.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
@@ -96,10 +97,10 @@ export class TopicList {
   private kept(name: string, principal: Principal, end: number): Result | undefined {
     const { figures, image, nowMs } = this.options
     const result = this.results.get(name)
-    if (result === undefined || result.principal !== principal) return undefined
+    if (result === undefined || result.principal !== principal || result.imageVersion !== image().version)
+      return undefined
     if (end > result.found.length && result.found.length < result.total) return undefined
-    const isCurrent = result.imageVersion === image().version && result.figuresVersion === figures.version
-    return isCurrent || nowMs() < result.untilMs ? result : undefined
+    return result.figuresVersion === figures.version || nowMs() < result.untilMs ? result : undefined
   }
 
   private async search(

@@ -126,6 +126,20 @@ describe('lists of topics', () => {
     ])
   })
 
+  it('show a change of topics at once, even after a slow search', async () => {
+    const broker = new Broker([topicOf('a', 0), topicOf('b', 1)])
+    const slowly = () => ++broker.nowMs > 0
+    const list = async () =>
+      (await broker.list.page(admin, slowly, everything)).items.map(({ name, retentionMs }) => `${name} ${retentionMs}`)
+    const change = (what) =>
+      broker.image.apply({ previousVersion: broker.image.version, version: broker.image.version + 1, ...what })
+    await list()
+    change({ topic: topicOf('a', 0, { 'retention.ms': '5000' }) })
+    change({ deletedTopic: topicOf('b', 1).topicId })
+    change({ topic: topicOf('c', 2, { 'retention.ms': '-1' }) })
+    expect(await list()).to.deep.equal(['a 5000', 'c -1'])
+  })
+
   it('are searched in either case, and leave out internal topics unless asked', async () => {
     const broker = new Broker(
       ['Orders.eu', 'orders.us', 'refunds', '__offsets'].map((name, index) => topicOf(name, index)),
