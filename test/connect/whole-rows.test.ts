@@ -153,7 +153,9 @@ describe("the PostgreSQL connector's rows", function () {
     const allowed = { configs: [], variables: [], hosts: ['127.0.0.1'] }
     const manager = new Manager({ id: 'test', store: await Store.open(client, stage.name), allowed, log() {} })
     await configure("SET wal_writer_delay = '10s'")
-    stage.worker.child.kill('SIGSTOP')
+    // A frozen worker would lose its session on a busy machine, so this freezes PostgreSQL's end of the stream.
+    const [{ pid }] = await sql(`SELECT active_pid AS pid FROM pg_replication_slots WHERE slot_name = '${stage.name}'`)
+    process.kill(pid, 'SIGSTOP')
     await sql('UPDATE t SET views = 1 WHERE id < 3; UPDATE t SET id = 5 WHERE id = 3')
     const [found, tableRead] = [[], Promise.withResolvers<void>()]
     const verifying = manager.withTask(stage.name, (_, task) =>
@@ -162,10 +164,13 @@ describe("the PostgreSQL connector's rows", function () {
         onDifference: (kind, { key, columns }) => found.push([kind, key, ...columns].join(' ')),
       }),
     )
-    await Promise.race([tableRead.promise, verifying])
-    // The worker sees this in the table at once, but in the stream only when the log is flushed.
-    await sql(`SET synchronous_commit = off; ${change}`)
-    stage.worker.child.kill('SIGCONT')
+    try {
+      await Promise.race([tableRead.promise, verifying])
+      // The worker sees this in the table at once, but in the stream only when the log is flushed.
+      await sql(`SET synchronous_commit = off; ${change}`)
+    } finally {
+      process.kill(pid, 'SIGCONT')
+    }
     await verifying.finally(() => configure('RESET wal_writer_delay'))
     return found
   }

@@ -283,7 +283,12 @@ export class History {
       this.log.push(`-- gap: ${reason}. ${fix ?? ''}`)
       if (fix) await this.fix(`${reason}. ${fix}`).then(() => this.followedFixes.add(fix))
     }
-    const tables = [...new Set(gaps.flatMap((gap) => (gap.repair === 'recopy' && !gap.isAutomatic ? gap.table! : [])))]
+    // The connector pauses for nine times as long as its last recopy took, which is minutes on a busy machine.
+    const position = await patiently(() => this.stage.manager.context.store.position<Position>(this.name))
+    const farMs = Date.now() + this.stage.patienceMs / 4
+    const late = position?.tables.filter(({ healing }) => healing?.dueMs > farMs).map(({ sqlName }) => sqlName)
+    const mustAsk = (gap) => gap.repair === 'recopy' && (!gap.isAutomatic || late?.includes(gap.table))
+    const tables = [...new Set(gaps.filter(mustAsk).map(({ table }) => table))]
     if (tables.length > 0) await repair(this.stage.manager, this.name, { action: 'recopy', tables }, () => {})
     return gaps[0].reason
   }
