@@ -138,6 +138,7 @@ describe("the PostgreSQL connector's shapes and gaps", () => {
       'ALTER PUBLICATION OWN DROP TABLE t; COMMIT; INSERT INTO t VALUES (2); COMMIT; ALTER PUBLICATION OWN ADD TABLE t',
     'has left the publication': 'ALTER PUBLICATION OWN DROP TABLE t; COMMIT; INSERT INTO t VALUES (2)',
     'public.t0 was truncated': 'TRUNCATE t0',
+    'public.t1 was truncated': 'CREATE TABLE t1 PARTITION OF t DEFAULT; INSERT INTO t VALUES (11); COMMIT; TRUNCATE t1',
     'public.t0 was detached': 'ALTER TABLE t DETACH PARTITION t0',
     'public.t1 was detached': 'CREATE TABLE t1 PARTITION OF t DEFAULT; INSERT INTO t VALUES (11); DROP TABLE t1',
     'public.t2 was detached': `CREATE TABLE t2 PARTITION OF t DEFAULT; INSERT INTO t VALUES (11), (12); COMMIT;

@@ -24,7 +24,8 @@ export async function driftOf(database: Database, table: FollowedTable, shapes: 
   if (table.isOutbox) return reasons.map((reason) => ({ reason }))
   const { before, now } = shapes
   const files = new Map(leavesOf(before).map(({ id, file }) => [id, file]))
-  const rewritten = leavesOf(now).filter(({ id, file }) => (files.get(id) ?? file) !== file)
+  // A new partition may have been filled and truncated since the last survey. Its first file had the number of its id.
+  const rewritten = leavesOf(now).filter(({ id, kind, file }) => kind !== 'f' && (files.get(id) ?? id) !== file)
   reasons.push(...keyDriftOf(shapes), ...columnDriftOf(shapes, rewritten.length > 0))
   const gone = before.partitions.filter((leaf) => !isKept(leaf, now.partitions, shapes))
   return [
