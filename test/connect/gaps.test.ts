@@ -10,6 +10,7 @@ import { followNew } from './workers.js'
 
 const parted = `CREATE TABLE t (id int PRIMARY KEY, n int) PARTITION BY RANGE (id);
   CREATE TABLE t0 PARTITION OF t FOR VALUES FROM (0) TO (10); INSERT INTO t VALUES (1, 1);`
+const newborn = (name: string) => `CREATE TABLE ${name} PARTITION OF t DEFAULT; INSERT INTO t VALUES (11), (12);`
 
 describe("the PostgreSQL connector's shapes and gaps", () => {
   const stage = new Stage({}, { maxFrameBytes: 4 << 20 })
@@ -139,6 +140,10 @@ describe("the PostgreSQL connector's shapes and gaps", () => {
     'has left the publication': 'ALTER PUBLICATION OWN DROP TABLE t; COMMIT; INSERT INTO t VALUES (2)',
     'public.t0 was truncated': 'TRUNCATE t0',
     'public.t1 was truncated': 'CREATE TABLE t1 PARTITION OF t DEFAULT; INSERT INTO t VALUES (11); COMMIT; TRUNCATE t1',
+    'public.t3 may have been truncated': `${newborn('t3')} TRUNCATE t3; INSERT INTO t VALUES (13)`,
+    'public.t4 may have been truncated': `${newborn('t4')} TRUNCATE t4; INSERT INTO t VALUES (11)`,
+    'public.t5 may have been truncated': `${newborn('t5')} TRUNCATE t5; COMMIT; INSERT INTO t VALUES (11)`,
+    'public.t6 may have been truncated': `BEGIN; SAVEPOINT inside; ${newborn('t6')} TRUNCATE t6; COMMIT`,
     'public.t0 was detached': 'ALTER TABLE t DETACH PARTITION t0',
     'public.t1 was detached': 'CREATE TABLE t1 PARTITION OF t DEFAULT; INSERT INTO t VALUES (11); DROP TABLE t1',
     'public.t2 was detached': `CREATE TABLE t2 PARTITION OF t DEFAULT; INSERT INTO t VALUES (11), (12); COMMIT;
@@ -157,6 +162,29 @@ describe("the PostgreSQL connector's shapes and gaps", () => {
       const { code, stdout } = await stage.verify()
       expect(code, stdout).to.equal(1)
       await heal(stdout)
+    })
+  }
+
+  for (const [kind, setup] of Object.entries({
+    'with a key': parted,
+    'without a key': `${parted.replace('PRIMARY KEY', '')}
+      ALTER TABLE t REPLICA IDENTITY FULL; ALTER TABLE t0 REPLICA IDENTITY FULL`,
+  })) {
+    it(`has a gap for a partition ${kind} that was filled at its creation, only if it was truncated`, async () => {
+      await sql(`${setup}; CREATE PUBLICATION own FOR TABLE t WITH (publish_via_partition_root)`)
+      await start({ tables: 't', 'publication.name': 'own' }).logs('following')
+      const fill = (name: string, from: number) => `CREATE TABLE ${name} PARTITION OF t
+        FOR VALUES FROM (${from}) TO (${from + 10}); ALTER TABLE ${name} REPLICA IDENTITY FULL;
+        INSERT INTO t VALUES (${from}), (${from + 1}), (${from / 10 + 1}); UPDATE t SET n = 2 WHERE id = ${from + 1};`
+      await stop()
+      await sql(`${fill('t1', 10)} ${fill('t2', 20)} ${fill('t3', 30)}`)
+      await sql('DELETE FROM t WHERE id IN (20, 30); INSERT INTO t VALUES (30)')
+      await sql(`${fill('t4', 40)} TRUNCATE t4`)
+      await resume()
+      const trace = await reaches('GAP')
+      expect(trace).to.contain('public.t4 may have been truncated')
+      expect(stage.worker.stderr).not.to.match(/public.t[123] may/)
+      await heal(trace)
     })
   }
 

@@ -154,6 +154,7 @@ export class TableModel {
       () => `${leave}; UPDATE ${member} SET n = 9; DELETE FROM ${member} WHERE k % 2 = 0; ${this.join(member)}`,
       () => `${this.grow(this.newMember)}; COMMIT; DROP TABLE ${name}_${this.regions.pop()}`,
       () => `ALTER TABLE ${member} RENAME TO ${member}_old`,
+      () => `${this.grow(this.newMember)}; TRUNCATE ${name}_${this.regions.at(-1)}`,
     ]
     const swap = `CREATE TABLE fresh (LIKE ${name} INCLUDING ALL); ALTER TABLE fresh REPLICA IDENTITY FULL;
       INSERT INTO fresh (id, region, k, n) SELECT id, region, k, n FROM ${name} WHERE k % 2 = 0;

@@ -9,6 +9,7 @@ import type { Database } from './database.js'
 import { isSameLayout } from './drift.js'
 import { reread } from './large-values.js'
 import type { Ledger } from './ledger.js'
+import { watchFirstRows } from './new-partitions.js'
 import { isOutboxMessage, messageRecordOf, missingOutboxColumn, outboxFormat } from './outbox.js'
 import { Output } from './output.js'
 import { type Begin, type Change, lsnOf, type Message, type Relation, type Row } from './pgoutput.js'
@@ -103,10 +104,14 @@ export class ChangeRouter {
     const part = begin.lsn < route.fromLsn ? partOf(route.table, begin.lsn) : undefined
     if (begin.lsn < route.fromLsn && part === undefined) return undefined
     this.lastCommitLsn = begin.lsn
-    if (described !== undefined && described.tableId !== change.tableId)
-      this.sightPartition(route.table, described, begin)
-    if (route.format === undefined) return this.prepare(route).then(() => this.writeRow(tx, route, change, begin, part))
-    return this.writeRow(tx, route, change, begin, part)
+    const [table, partition] = [route.table, described?.tableId === change.tableId ? undefined : described]
+    if (route.format && !partition && !table.firstRows) return this.writeRow(tx, route, change, begin, part)
+    if (partition !== undefined) this.sightPartition(table, partition, begin)
+    const watched = { ...change, transactionId: begin.transactionId, root: route.relation, partition }
+    return watchFirstRows(this.task, this.ledger, this.database, table, watched).then(async () => {
+      if (route.format === undefined) await this.prepare(route)
+      return this.writeRow(tx, route, change, begin, part)
+    })
   }
 
   /** If this returns true, commit the earlier changes, call `emptyTopics`, and ask again before `write`. */
@@ -227,6 +232,7 @@ export class ChangeRouter {
       if (table === undefined || table.isOutbox || !isWithin(route, begin.lsn, number)) continue
       if (begin.lsn < route.fromLsn && partOf(table, begin.lsn) === undefined) continue
       this.lastCommitLsn = begin.lsn
+      table.firstRows = undefined
       if (begin.lsn < route.fromLsn) {
         this.ledger.requestRecopy(table)
       } else if (this.task.settings['skipped.operations'] === 'none') {

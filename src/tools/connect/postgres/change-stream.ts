@@ -9,6 +9,7 @@ import { lossOf } from './continuity.js'
 import { CopyReader } from './copy-reader.js'
 import { type Database, withDatabase, withReplication } from './database.js'
 import type { Ledger } from './ledger.js'
+import { settleFirstRows } from './new-partitions.js'
 import { type Begin, lsnOf, lsnText, type Message, parseMessage, statusUpdate } from './pgoutput.js'
 import { isBefore } from './position.js'
 import { endEarlierReader, publicationOf, slotNameOf } from './slot.js'
@@ -132,10 +133,11 @@ class ChangeStream {
       if (performance.now() - startedMs > (this.begin === undefined ? commitMs : maxPartMs)) break
     }
     const hasCaughtUp = ledger.advance({ lsn: lsnText(this.lsn), changes: this.changes })
+    const hasSettled = settleFirstRows(ledger)
     if (router.lastCommitLsn !== undefined) ledger.noteWritten(router.lastCommitLsn + 1n)
     // Without records, the position still follows the log, or the slot would keep what other tables write.
     const isDue = this.lsn > this.storedLsn && startedMs - this.storedAtMs >= confirmMs
-    if (router.lastCommitLsn === undefined && !isDue && !hasCaughtUp) return false
+    if (router.lastCommitLsn === undefined && !isDue && !hasCaughtUp && !hasSettled) return false
     this.storedLsn = this.lsn
     this.storedAtMs = performance.now()
     return true

@@ -82,6 +82,16 @@ export interface FollowedTable {
   gaps?: TableGap[] | undefined
   /** What the stream has met that the table's shape doesn't explain, until the next survey judges it. */
   sightings?: Sighting[] | undefined
+  /** By a hash of the key; see new-partitions.ts. */
+  firstRows?: Readonly<Record<string, FirstRow>> | undefined
+}
+
+/** The first row of the partition `name`, and whether the table lacked it shortly before `lsn`. */
+export interface FirstRow {
+  readonly name: string
+  readonly transactionId: number
+  readonly isMissing: boolean
+  readonly lsn: string
 }
 
 export interface FirstCopy {

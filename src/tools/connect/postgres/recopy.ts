@@ -110,7 +110,7 @@ function rebase(ledger: Ledger, members: readonly Member[]): void {
   for (const { table, shape } of members) {
     if (ledger.tableOf(table.id) !== table) continue
     ledger.setShape(table.id, shape)
-    table.sightings = undefined
+    table.sightings = table.firstRows = undefined
     for (const gap of standingGapsOf(shape, flawsOf(table, shape, members[0]!.shape))) ledger.addGap(table, gap)
   }
 }

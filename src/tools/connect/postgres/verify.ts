@@ -130,7 +130,7 @@ async function compare(
       const laterLsn = await withDatabase(task, async (database) => {
         const lsn = await beginSnapshot(database, task)
         if (files.isSubsetOf(filesOf(await readShapes(database, task, ids)))) return lsn
-        throw new Error(`${sqlName} was truncated or rewritten during the comparison`)
+        throw new Error(`${sqlName} was truncated or rewritten during the comparison. Verify it when that has ended.`)
       })
       await untilPassed(task, sqlName, laterLsn)
     }
