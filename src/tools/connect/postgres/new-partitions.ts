@@ -24,9 +24,6 @@ interface PartitionChange {
   readonly partition: Relation | undefined
 }
 
-// A subtransaction has a higher id than its parent. The age of an id that has wrapped around is negative.
-const birthSql = `SELECT pg_current_snapshot()::text AS snapshot, EXISTS (SELECT FROM pg_attribute
-  WHERE attrelid = $1 AND attnum = -1 AND age(xmin) BETWEEN 0 AND age($2::xid)) AS "isNew"`
 const pollMs = 20
 const maxFirstRows = 1000
 
@@ -41,25 +38,15 @@ export async function watchFirstRows(
   if (shape?.kind !== 'p' || table.isOutbox) return
   const [oldKey, newKey] = [before?.length === 0 ? after : before, after].map((row) => row && keyOf(shape, root, row))
   const [oldHash, newHash] = [oldKey, newKey].map((key) => key && shortHashOf(JSON.stringify(key)))
-  if (oldHash && table.firstRows?.[oldHash])
-    if (table.firstRows[oldHash].transactionId !== transactionId) settle(ledger, table, oldHash, false)
-    else if (newHash !== oldHash) settle(ledger, table, oldHash, true)
+  const touched = oldHash === undefined ? undefined : table.firstRows?.[oldHash]
+  const isLater = touched?.transactionId !== transactionId
+  // If its own transaction removes it, nothing shows whether a TRUNCATE follows.
+  if (touched && (isLater || newHash !== oldHash)) settle(ledger, table, oldHash!, !isLater)
   if (newHash && newHash !== oldHash && table.firstRows?.[newHash]) settle(ledger, table, newHash, true)
   if (partition === undefined || ledger.isHealing(table)) return
   const known = shape.partitions.find(({ id }) => id === partition.tableId)
   if (known && ((Number(known.birth) - transactionId) | 0) < 0) return
-  for (; ; await delay(pollMs, undefined, { signal })) {
-    const [found] = await select<{ snapshot: string; isNew: boolean }>(
-      database,
-      birthSql,
-      partition.tableId,
-      transactionId,
-    )
-    // A commit is in the log before others see it.
-    if (!visibilityOf(found!.snapshot)(transactionId)) continue
-    if (found!.isNew) break
-    return
-  }
+  if (!(await mayHaveCreated(database, transactionId, partition, signal))) return
   const name = `${partition.schema}.${partition.name}`
   if (newKey === undefined || Object.keys(table.firstRows ?? {}).length >= maxFirstRows)
     return report(ledger, table, name)
@@ -97,13 +84,30 @@ function keyOf({ key }: Shape, { columns }: Relation, row: Row): [string, string
   )
 }
 
+async function mayHaveCreated(
+  database: Database,
+  transactionId: number,
+  { tableId }: Relation,
+  signal: AbortSignal,
+): Promise<boolean> {
+  // A subtransaction has a higher id than its parent. The age of an id that has wrapped around is negative.
+  const sql = `SELECT pg_current_snapshot()::text AS snapshot, EXISTS (SELECT FROM pg_attribute
+    WHERE attrelid = $1 AND attnum = -1 AND age(xmin) BETWEEN 0 AND age($2::xid)) AS "isNew"`
+  for (; ; await delay(pollMs, undefined, { signal })) {
+    const [found] = await select<{ snapshot: string; isNew: boolean }>(database, sql, tableId, transactionId)
+    // A commit is in the log before others see it.
+    if (visibilityOf(found!.snapshot)(transactionId)) return found!.isNew
+  }
+}
+
 async function hasKey(database: Database, shape: Shape, key: readonly [string, string][]): Promise<boolean> {
   const names = key.map(([name]) => database.escapeIdentifier(name))
   // Without an index, only the first page of each partition is searched.
   const terms = shape.key.length > 0 ? names : names.map((name) => `ctid < '(1,0)' AND format('%s', ${name})`)
-  const sql = `SELECT FROM ${shape.sqlName} WHERE ${terms.map((term, index) => `${term} = $${index + 1}`).join(' AND ')}`
+  const condition = terms.map((term, index) => `${term} = $${index + 1}`).join(' AND ')
+  const sql = `SELECT FROM ${shape.sqlName} WHERE ${condition} LIMIT 1`
   try {
-    return (await select(database, `${sql} LIMIT 1`, ...key.map(([, text]) => text))).length > 0
+    return (await select(database, sql, ...key.map(([, text]) => text))).length > 0
   } catch (error) {
     if (!(error instanceof Error && 'severity' in error) || isTransient(error)) throw error
     return false
