@@ -140,10 +140,10 @@ describe("the PostgreSQL connector's shapes and gaps", () => {
     'has left the publication': 'ALTER PUBLICATION OWN DROP TABLE t; COMMIT; INSERT INTO t VALUES (2)',
     'public.t0 was truncated': 'TRUNCATE t0',
     'public.t1 was truncated': 'CREATE TABLE t1 PARTITION OF t DEFAULT; INSERT INTO t VALUES (11); COMMIT; TRUNCATE t1',
-    'public.t3 may have been truncated': `${newborn('t3')} TRUNCATE t3; INSERT INTO t VALUES (13)`,
-    'public.t4 may have been truncated': `${newborn('t4')} TRUNCATE t4; INSERT INTO t VALUES (11)`,
-    'public.t5 may have been truncated': `${newborn('t5')} TRUNCATE t5; COMMIT; INSERT INTO t VALUES (11)`,
-    'public.t6 may have been truncated': `BEGIN; SAVEPOINT inside; ${newborn('t6')} TRUNCATE t6; COMMIT`,
+    'public.t3 was truncated': `${newborn('t3')} TRUNCATE t3; INSERT INTO t VALUES (13)`,
+    'public.t4 was truncated': `${newborn('t4')} TRUNCATE t4; INSERT INTO t VALUES (11)`,
+    'public.t5 was truncated': `${newborn('t5')} TRUNCATE t5; COMMIT; INSERT INTO t VALUES (11)`,
+    'public.t6 was truncated': `BEGIN; SAVEPOINT inside; ${newborn('t6')} TRUNCATE t6; COMMIT`,
     'public.t0 was detached': 'ALTER TABLE t DETACH PARTITION t0',
     'public.t1 was detached': 'CREATE TABLE t1 PARTITION OF t DEFAULT; INSERT INTO t VALUES (11); DROP TABLE t1',
     'public.t2 was detached': `CREATE TABLE t2 PARTITION OF t DEFAULT; INSERT INTO t VALUES (11), (12); COMMIT;
@@ -161,6 +161,7 @@ describe("the PostgreSQL connector's shapes and gaps", () => {
       expect(await reaches('GAP')).to.contain(trace)
       const { code, stdout } = await stage.verify()
       expect(code, stdout).to.equal(1)
+      if (/^public.t\d was/.test(trace)) expect((await call('GET', '/status')).body.gaps).to.have.length(1)
       await heal(stdout)
     })
   }
@@ -182,8 +183,8 @@ describe("the PostgreSQL connector's shapes and gaps", () => {
       await sql(`${fill('t4', 40)} TRUNCATE t4`)
       await resume()
       const trace = await reaches('GAP')
-      expect(trace).to.contain('public.t4 may have been truncated')
-      expect(stage.worker.stderr).not.to.match(/public.t[123] may/)
+      expect(trace).to.contain('public.t4 was truncated')
+      expect(stage.worker.stderr).not.to.match(/public.t[123] was/)
       await heal(trace)
     })
   }

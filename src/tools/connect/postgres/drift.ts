@@ -85,7 +85,11 @@ function isKept(leaf: Storage, others: readonly Storage[], { isRebuilt }: Shapes
   return others.some(({ id, link }) => id === leaf.id && (isRebuilt || link === leaf.link))
 }
 
-function detachedText(partition: string, { sqlName }: Shape): string {
+export function truncatedText(sqlName: string): string {
+  return `${sqlName} was truncated or rewritten, and its rows got no deletions`
+}
+
+export function detachedText(partition: string, { sqlName }: Shape): string {
   return `the partition ${partition} was detached from ${sqlName} or dropped, and its rows got no deletions`
 }
 
@@ -151,7 +155,7 @@ async function rewriteDriftOf(
     if (await hasRow(database, sqlName, before.horizon)) continue
     if (isWatched && (await hasRow(database, sqlName)) === false) continue
     if (isAltered) return [{ reason: `${sqlName} was rewritten by ALTER TABLE, which may have changed its values` }]
-    return [{ reason: `${sqlName} was truncated or rewritten, and its rows got no deletions`, isRemoval: true }]
+    return [{ reason: truncatedText(sqlName), isRemoval: true }]
   }
   return []
 }

@@ -9,6 +9,7 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { isTransient, type Task } from '../connector.js'
 import { type Database, select, shortHashOf } from './database.js'
+import { detachedText, truncatedText } from './drift.js'
 import type { Ledger } from './ledger.js'
 import { lsnOf, type Relation, type Row } from './pgoutput.js'
 import type { FollowedTable } from './position.js'
@@ -22,6 +23,12 @@ interface PartitionChange {
   readonly root: Relation
   /** PostgreSQL names a partition only at its first change. */
   readonly partition: Relation | undefined
+}
+
+interface Birth {
+  readonly sqlName: string
+  /** It has been attached ever since. */
+  readonly isInPlace: boolean
 }
 
 const pollMs = 20
@@ -46,13 +53,15 @@ export async function watchFirstRows(
   if (partition === undefined || ledger.isHealing(table)) return
   const known = shape.partitions.find(({ id }) => id === partition.tableId)
   if (known && ((Number(known.birth) - transactionId) | 0) < 0) return
-  if (!(await mayHaveCreated(database, transactionId, partition, signal))) return
-  const name = `${partition.schema}.${partition.name}`
+  const born = await birthOf(database, partition, transactionId, signal)
+  if (born === undefined) return
+  // A survey may find the same loss, and in the same words it is one gap.
+  const reason = born.isInPlace ? truncatedText(born.sqlName) : detachedText(born.sqlName, shape)
   if (newKey === undefined || Object.keys(table.firstRows ?? {}).length >= maxFirstRows)
-    return report(ledger, table, name)
+    return ledger.addRemoval(table, reason)
   const isMissing = !(await hasKey(database, shape, newKey))
   const { lsn } = (await select<{ lsn: string }>(database, 'SELECT pg_current_wal_insert_lsn() AS lsn'))[0]!
-  table.firstRows = { ...table.firstRows, [newHash!]: { name, transactionId, isMissing, lsn } }
+  table.firstRows = { ...table.firstRows, [newHash!]: { reason, transactionId, isMissing, lsn } }
 }
 
 /** Judges the rows that no change has touched until they were looked up. Returns whether there were any. */
@@ -69,12 +78,7 @@ export function settleFirstRows(ledger: Ledger): boolean {
 function settle(ledger: Ledger, table: FollowedTable, hash: string, isLost: boolean): void {
   const { [hash]: row, ...others } = table.firstRows!
   table.firstRows = Object.keys(others).length > 0 ? others : undefined
-  if (isLost) report(ledger, table, row!.name)
-}
-
-function report(ledger: Ledger, table: FollowedTable, name: string): void {
-  const reason = `${name} may have been truncated when it was created, and its rows got no deletions`
-  ledger.addRemoval(table, reason, ledger.isHealing(table))
+  if (isLost) ledger.addRemoval(table, row!.reason, ledger.isHealing(table))
 }
 
 /** Names and values. Without a key, the whole row stands for it. */
@@ -84,19 +88,23 @@ function keyOf({ key }: Shape, { columns }: Relation, row: Row): [string, string
   )
 }
 
-async function mayHaveCreated(
+/** Undefined if the partition is gone, or is older than the transaction. */
+async function birthOf(
   database: Database,
-  transactionId: number,
   { tableId }: Relation,
+  transactionId: number,
   signal: AbortSignal,
-): Promise<boolean> {
+): Promise<Birth | undefined> {
   // A subtransaction has a higher id than its parent. The age of an id that has wrapped around is negative.
-  const sql = `SELECT pg_current_snapshot()::text AS snapshot, EXISTS (SELECT FROM pg_attribute
-    WHERE attrelid = $1 AND attnum = -1 AND age(xmin) BETWEEN 0 AND age($2::xid)) AS "isNew"`
+  const sql = `SELECT pg_current_snapshot()::text AS snapshot, (SELECT json_build_object(
+      'sqlName', format('%s.%I', relnamespace::regnamespace, relname),
+      'isInPlace', EXISTS (SELECT FROM pg_inherits i WHERE inhrelid = attrelid AND i.xmin = a.xmin))
+    FROM pg_attribute a JOIN pg_class c ON c.oid = attrelid
+    WHERE attrelid = $1 AND attnum = -1 AND age(a.xmin) BETWEEN 0 AND age($2::xid)) AS birth`
   for (; ; await delay(pollMs, undefined, { signal })) {
-    const [found] = await select<{ snapshot: string; isNew: boolean }>(database, sql, tableId, transactionId)
+    const [found] = await select<{ snapshot: string; birth: Birth | null }>(database, sql, tableId, transactionId)
     // A commit is in the log before others see it.
-    if (visibilityOf(found!.snapshot)(transactionId)) return found!.isNew
+    if (visibilityOf(found!.snapshot)(transactionId)) return found!.birth ?? undefined
   }
 }
 

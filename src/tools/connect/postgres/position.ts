@@ -86,9 +86,9 @@ export interface FollowedTable {
   firstRows?: Readonly<Record<string, FirstRow>> | undefined
 }
 
-/** The first row of the partition `name`, and whether the table lacked it shortly before `lsn`. */
+/** A new partition's first row: the gap if it is lost, and whether the table lacked it shortly before `lsn`. */
 export interface FirstRow {
-  readonly name: string
+  readonly reason: string
   readonly transactionId: number
   readonly isMissing: boolean
   readonly lsn: string
