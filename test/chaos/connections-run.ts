@@ -56,6 +56,8 @@ class ConnectionsRun {
   private bystander: Bystander | undefined
   private aloneP99Ms = 0
   private readonly open: { destroy(): void }[] = []
+  /** Of the connections that hurt. The bystander opens a produce socket whenever it gets fast enough. */
+  private readonly ports = new Set<number>()
 
   constructor(options: ConnectionsOptions, dataFolder: string) {
     this.options = options
@@ -79,10 +81,9 @@ class ConnectionsRun {
     this.aloneP99Ms = this.bystander.takeLatencies().p99
     this.say(`alone: P99 ${this.aloneP99Ms.toFixed(1)} ms`)
     const before = this.facts()
-    const connectedBefore = portsConnectedTo(this.broker.port).size
     await this.idle(before)
     await this.storm()
-    await this.neverFinished(before, connectedBefore)
+    await this.neverFinished(before)
     await this.slowReaders()
     await this.until('handles are closed', () => this.facts().openFiles <= before.openFiles + handlesOfTopics)
     await this.bystander.stop()
@@ -154,6 +155,7 @@ class ConnectionsRun {
       const refused = lines.find((line) => !line.includes(' 101 '))
       if (refused !== undefined) throw new Error(`a handshake was answered "${refused}"`)
       for (const ws of some) ws.send(hello, false)
+      for (const ws of some) this.ports.add(ws.localPort!)
       made.push(...some)
     }
     return made
@@ -187,7 +189,7 @@ class ConnectionsRun {
   }
 
   /** Nothing at all, a part of a request, bit by bit, no Hello, and Hello and then silence with the reading stopped. */
-  private async neverFinished(before: ProcessFacts, connectedBefore: number): Promise<void> {
+  private async neverFinished(before: ProcessFacts): Promise<void> {
     const { port } = this.broker
     const startMs = performance.now()
     const kinds = ['silent', 'part', 'slowly', 'greeted not', 'vanished'] as const
@@ -199,7 +201,7 @@ class ConnectionsRun {
         if (kind === 'greeted not') {
           const ws = new RawWebSocket(port, 'streambus.v1')
           this.open.push(ws)
-          void ws.ended.then(over)
+          void ws.ended.then(() => this.ports.add(ws.localPort!)).then(over)
         } else this.open.push(this.halfOpen(kind, over, timers))
       }
     }
@@ -212,7 +214,7 @@ class ConnectionsRun {
     } finally {
       for (const timer of timers) clearInterval(timer)
     }
-    await this.until('their sockets are closed', () => portsConnectedTo(port).size <= connectedBefore)
+    await this.until('their sockets are closed', () => portsConnectedTo(port).isDisjointFrom(this.ports))
     await this.until('their handles are closed', () => this.facts().openFiles <= before.openFiles + 20)
     const seconds = ((performance.now() - startMs) / 1000).toFixed(1)
     this.say(`never finished: all 100 were let go within ${seconds} s; ${await this.judgeOthers('never finished')}`)
@@ -226,7 +228,7 @@ class ConnectionsRun {
       `GET / HTTP/1.1\r\nHost: 127.0.0.1:${port}\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n` +
       'Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\nSec-WebSocket-Version: 13\r\n' +
       'Sec-WebSocket-Protocol: streambus.json.v1\r\n\r\n'
-    socket.on('error', () => undefined)
+    socket.on('error', () => undefined).on('connect', () => this.ports.add(socket.localPort!))
     if (kind === 'part') socket.write(head.slice(0, 60))
     if (kind === 'slowly') {
       let at = 0

@@ -49,6 +49,8 @@ export class RawWebSocket {
   readonly ended: Promise<End>
   /** The status line of the answer to the handshake. */
   readonly answered: Promise<string>
+  /** Known once it has connected, and also after its end. */
+  localPort: number | undefined
   private readonly socket: Socket
   private received: Buffer = Buffer.alloc(0)
   private isUpgraded = false
@@ -59,6 +61,7 @@ export class RawWebSocket {
   constructor(port: number, protocol: string, localAddress?: string) {
     this.socket = connect({ host: '127.0.0.1', port, ...(localAddress === undefined ? {} : { localAddress }) })
     this.socket.setNoDelay(true)
+    this.socket.on('connect', () => (this.localPort = this.socket.localPort))
     this.socket.on('error', () => undefined)
     this.answered = new Promise((resolve) => {
       this.socket.on('data', (bytes) => this.take(bytes, resolve))
