@@ -8,7 +8,8 @@ import { connect as connectTls } from 'node:tls'
 import { largestResidentMiBOf, residentMiBOf } from '#src/tools/bench/process-cpu.js'
 import { cpuSecondsOf, end, isRunning, pause, Said, start } from './processes.js'
 
-const startLimitMs = 60_000
+/** On two busy cores, Kafka can take over a minute to recover from a kill. */
+const startLimitMs = 180_000
 const askAgainMs = 2
 const answerLimitMs = 5_000
 
