@@ -30,7 +30,7 @@ export class SampleProject {
   /** As `npm install TARBALL` does on a machine that never saw it: nothing is cached. */
   install(tarball, ...args) {
     const quiet = ['--no-audit', '--no-fund', '--loglevel=error', '--ignore-scripts', '--cache', this.cache]
-    run('npm', ['install', ...quiet, ...args, tarball], { cwd: this.folder })
+    run('npm', ['install', ...quiet, ...args, tarball], { cwd: this.folder, timeout: 600_000 })
   }
 
   /** `path` is relative to this file. */
