@@ -213,6 +213,17 @@ describe("the PostgreSQL connector's shapes and gaps", () => {
     await heal(trace)
   })
 
+  it('asks for a new key, not for an identity without one, if a table has lost its key', async () => {
+    await sql(`CREATE TABLE t (id int NOT NULL UNIQUE); ALTER TABLE t REPLICA IDENTITY USING INDEX t_id_key;
+      INSERT INTO t VALUES (1)`)
+    await start({ tables: 't', 'replica.identity': 'keep' }).logs('following')
+    await sql('ALTER TABLE t REPLICA IDENTITY NOTHING')
+    const trace = await reaches('GAP')
+    expect(trace).to.contain('Add a primary key to public.t.').and.not.contain('FULL')
+    await sql('ALTER TABLE t ADD PRIMARY KEY (id), REPLICA IDENTITY DEFAULT')
+    await heal(trace)
+  })
+
   it("warns while paused if it can't check its tables", async () => {
     await start().logs('following')
     await call('PUT', '/pause').then(() => reaches('PAUSED'))

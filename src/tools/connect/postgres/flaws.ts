@@ -21,11 +21,11 @@ export interface Flaw {
 
 const maxStatements = 20
 
-type Role = Pick<FollowedTable, 'isOutbox'>
+type Role = Pick<FollowedTable, 'isOutbox'> & { readonly key?: readonly string[] | undefined }
 
 export function flawsOf(table: Role, shape: Shape, parent: Shape | undefined): Flaw[] {
   return [
-    ...leavesOf(shape).flatMap((leaf) => storageFlawOf(shape, leaf) ?? []),
+    ...leavesOf(shape).flatMap((leaf) => storageFlawOf(table, shape, leaf) ?? []),
     ...publicationFlawsOf(table, shape),
     ...(table.isOutbox
       ? outboxFlawsOf(shape)
@@ -51,7 +51,7 @@ export function fullStatementsOf(tables: readonly Storage[]): string {
   return `Run ${statements.join('; ')}.${rest}`
 }
 
-function storageFlawOf(shape: Shape, leaf: Storage): Flaw | undefined {
+function storageFlawOf(table: Role, shape: Shape, leaf: Storage): Flaw | undefined {
   const { sqlName, identity, key } = leaf
   const { name, operations, sendsGenerated } = shape.publication
   if (leaf.kind === 'f' || !leaf.isLogged) {
@@ -64,11 +64,12 @@ function storageFlawOf(shape: Shape, leaf: Storage): Flaw | undefined {
   if (!operations.includes('update') && !operations.includes('delete')) return undefined
   const refusal = 'so PostgreSQL refuses your updates while it is published'
   if (identity === 'n' || (identity !== 'f' && key.length === 0)) {
-    const fix = shape.hasDeferredKey
-      ? deferredFixOf(sqlName)
-      : identity === 'd'
-        ? `Add a primary key, or run ALTER TABLE ${sqlName} REPLICA IDENTITY FULL.`
-        : `Run ALTER TABLE ${sqlName} REPLICA IDENTITY ${key.length > 0 ? 'DEFAULT' : 'FULL'}.`
+    let fix = `Run ALTER TABLE ${sqlName} REPLICA IDENTITY ${key.length > 0 ? 'DEFAULT' : 'FULL'}.`
+    if (shape.hasDeferredKey) fix = deferredFixOf(sqlName)
+    // Its topic is compacted, and takes no record without a key.
+    else if (table.key?.length && shape.key.length === 0 && !table.isOutbox)
+      fix = `Add a primary key to ${shape.sqlName}.`
+    else if (identity === 'd') fix = `Add a primary key, or run ALTER TABLE ${sqlName} REPLICA IDENTITY FULL.`
     return { reason: `${sqlName} has no replica identity, ${refusal}`, fix, effect: 'breaks' }
   }
   const [unsent] = unsentIdentityOf(shape, leaf)

@@ -41,7 +41,7 @@ async function read(database: Database, task: Task, followed: readonly FollowedT
   for (const one of wanted) {
     const { id, parentId = id, isOutbox } = one.facts
     const shape = shapes.get(id)
-    const flaws = shape === undefined ? [] : flawsOf(one.facts, shape, shapes.get(parentId))
+    const flaws = shape === undefined ? [] : flawsOf({ ...one.facts, key: one.known?.key }, shape, shapes.get(parentId))
     const { due = [], flaw = [] } = (shape && !isOutbox && (await planIdentity(database, task, shape))) || {}
     tables.push({ ...one, shape, due, flaws: flaws.concat(one.flaw ?? [], flaw), isNew: newIds.has(parentId) })
   }
