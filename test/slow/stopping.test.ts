@@ -162,14 +162,20 @@ describe('stopping a worker', () => {
       expect(await queue.describe()).to.include({ done: 10, waiting: 20, running: 0 })
     })
 
-    it('fails no job for want of open files, or because the reader of its log is gone', async () => {
-      const queue = await queueWith(60)
-      const line = `ulimit -n 64; exec "$0" bin/streambus.js --server ${fixture.server} queue work ${queue.name} "$@"`
-      const words = '--attempts 1 --concurrency 60 -n 60 -- sh -c'.split(' ')
-      const worker = programs.start('sh', ['-c', line, process.execPath, ...words, 'sleep 0.3; echo log >&2'])
-      worker.child.stderr!.destroy()
-      expect(await worker.ended).to.equal(0)
-      await untilCounts(queue, { done: 60 })
-    })
+    for (const [when, count, script] of [
+      ['the reader of its log is gone', 60, 'sleep 0.3; echo log >&2'],
+      ['pipes outlast their commands', 60, 'setsid sleep 1.5 >/dev/null &'],
+      ['commands end one by one', 200, 'sleep 0.$(($$ % 70 + 10))'],
+    ] as const) {
+      it(`fails no job for want of open files when ${when}`, async () => {
+        const queue = await queueWith(count)
+        const line = `ulimit -n 64; exec "$0" bin/streambus.js --server ${fixture.server} queue work ${queue.name} "$@"`
+        const words = `--attempts 1 --concurrency 60 -n ${count} -- sh -c`.split(' ')
+        const worker = programs.start('sh', ['-c', line, process.execPath, ...words, script])
+        worker.child.stderr!.destroy()
+        expect(await worker.ended).to.equal(0)
+        await untilCounts(queue, { done: count })
+      })
+    }
   })
 })

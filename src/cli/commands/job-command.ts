@@ -4,7 +4,9 @@
  */
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
+import { closeSync, openSync } from 'node:fs'
 import type { Socket } from 'node:net'
+import { devNull } from 'node:os'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { durationText } from '#core/base/text/quantities.js'
@@ -18,6 +20,8 @@ const killCancelledAfterMs = 500
 const lookMs = 20
 /** What a command leaves behind gets this long to finish its output, as `tee` does. */
 const lastOutputMs = 200
+/** Pipes can outlast their commands, so a shortage may pass even if none runs. This is about five seconds. */
+const maxLoneTries = 25
 /** Windows has no process groups, and ends the children of a process by itself. */
 const hasGroups = process.platform !== 'win32'
 /** Each line names all groups that run. The input ends when the worker has ended, also by SIGKILL. */
@@ -89,18 +93,23 @@ export class JobCommands {
   /** A job is not to blame if its neighbours have used up the open files or processes, so it waits for one to end. */
   private async start(env: NodeJS.ProcessEnv, signal: AbortSignal): Promise<ChildProcess> {
     const [program, ...words] = this.command
-    for (;;) {
+    for (let loneTries = 0; ; loneTries = this.groups.size === 0 ? loneTries + 1 : 0) {
       // In a process group of its own, Ctrl-C doesn't reach it, and the time limit reaches all its children.
-      const child = spawn(program!, words, { env, stdio: ['pipe', 'inherit', 'pipe'], detached: hasGroups })
-      if (child.pid !== undefined) {
+      const child = hasSpareFiles()
+        ? spawn(program!, words, { env, stdio: ['pipe', 'inherit', 'pipe'], detached: hasGroups })
+        : undefined
+      if (child?.pid !== undefined) {
         this.groups.add(child.pid)
         this.tellWatcher()
         return child
       }
-      const [error] = (await once(child, 'error')) as [NodeJS.ErrnoException]
-      if (this.groups.size === 0 || !['EMFILE', 'ENFILE', 'EAGAIN'].includes(error.code!)) {
-        const remedy = 'Check the path, the permissions, and the #! line of a script, which must not end with CRLF.'
-        this.failure ??= new StreamBusError('USAGE', `"${program}" can't be started: ${error.code}`, { remedy })
+      const code = child ? ((await once(child, 'error')) as [NodeJS.ErrnoException])[0].code! : 'EMFILE'
+      const isShortage = ['EMFILE', 'ENFILE', 'EAGAIN'].includes(code)
+      if (!isShortage || loneTries >= maxLoneTries) {
+        const remedy = isShortage
+          ? 'Raise the limits on open files and processes, with ulimit -n and ulimit -u.'
+          : 'Check the path, the permissions, and the #! line of a script, which must not end with CRLF.'
+        this.failure ??= new StreamBusError('USAGE', `"${program}" can't be started: ${code}`, { remedy })
         throw interrupted
       }
       await sleep(10 * lookMs, undefined, { signal })
@@ -116,6 +125,19 @@ export class JobCommands {
 
   private tellWatcher(): void {
     this.watcher?.write(`${[...this.groups].join(' ')}\n`)
+  }
+}
+
+/** `spawn` needs six. If it finds only four or five, Node.js never closes two of them. */
+function hasSpareFiles(): boolean {
+  const files: number[] = []
+  try {
+    while (files.length < 6) files.push(openSync(devNull, 'r'))
+    return true
+  } catch {
+    return false
+  } finally {
+    for (const file of files) closeSync(file)
   }
 }
 
