@@ -99,19 +99,9 @@ async function readCost(stage: Stage, load: Load, subject: string): Promise<Figu
 }
 
 async function brokerCost(stage: Stage, { records }: Load, run: () => Promise<unknown>): Promise<Figures> {
-  const before = await cpuSecondsOnceQuiet(stage)
+  const before = await stage.broker.cpuSecondsOnceQuiet()
   await run()
-  return { brokerSecondsPerMillion: (((await cpuSecondsOnceQuiet(stage)) - before) / records) * 1e6 }
-}
-
-/** The broker settles records after it has acknowledged them. That work belongs to the run that wrote them. */
-async function cpuSecondsOnceQuiet({ broker }: Stage): Promise<number> {
-  for (let tries = 0; tries < 25; tries++) {
-    const before = broker.cpuSeconds()
-    await pause(200)
-    if (broker.cpuSeconds() - before < 0.015) break
-  }
-  return broker.cpuSeconds()
+  return { brokerSecondsPerMillion: (((await stage.broker.cpuSecondsOnceQuiet()) - before) / records) * 1e6 }
 }
 
 function sdkRow({ id, title, records, atLeast, peer }: Sdk): Row<Stage> {

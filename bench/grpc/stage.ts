@@ -25,6 +25,8 @@ export interface Stage {
   readonly partitions: number
 }
 
+type Addresses = Pick<Stage, 'root' | 'grpcAddress' | 'kafkaAddress'>
+
 export interface Load {
   readonly topic: string
   readonly records: number
@@ -32,9 +34,12 @@ export interface Load {
 
 const tasksOf = (root: string, language: string): string => join(root, 'sdk', language, 'tasks.sh')
 
+export const buildDriver = (root: string, language: string): Promise<unknown> =>
+  runTool(tasksOf(root, language), ['build'], { timeoutMs: buildLimitMs })
+
 export async function startStage(places: Places, languages: readonly string[], partitions: number): Promise<Stage> {
   const { root, folder } = places
-  for (const language of languages) await runTool(tasksOf(root, language), ['build'], { timeoutMs: buildLimitMs })
+  for (const language of languages) await buildDriver(root, language)
   const [grpcPort, kafkaPort] = [String(await freePort()), String(await freePort())]
   const broker = await startBrokerOf(root, folder, { STREAMBUS_GRPC_PORT: grpcPort, STREAMBUS_KAFKA_PORT: kafkaPort })
   const addresses = { grpcAddress: `127.0.0.1:${grpcPort}`, kafkaAddress: `127.0.0.1:${kafkaPort}` }
@@ -62,13 +67,14 @@ export async function inNewTopic<Result>(
 
 /** The first half of the records warms the driver up. Returns the records a second of the other half. */
 export async function produceWithDriver(
-  stage: Stage,
+  stage: Addresses,
   language: string,
   command: 'bench' | 'bench-kafka',
   { topic, records }: Load,
+  sizeBytes = recordBytes,
 ): Promise<number> {
   const address = command === 'bench' ? stage.grpcAddress : stage.kafkaAddress
-  const args = ['driver', command, address, topic, String(records / 2), String(recordBytes)]
+  const args = ['driver', command, address, topic, String(records / 2), String(sizeBytes)]
   const out = await runTool(tasksOf(stage.root, language), args)
   const seconds = Number(/^seconds (\S+)$/m.exec(out)?.[1])
   if (!(seconds > 0)) throw new Error(`the ${language} driver printed "${out.trim()}" instead of its seconds`)
@@ -76,7 +82,7 @@ export async function produceWithDriver(
 }
 
 /** The driver prints a line for each record, so the values must have no line breaks. */
-export async function readWithGo({ root, grpcAddress }: Stage, { topic, records }: Load): Promise<void> {
+export async function readWithGo({ root, grpcAddress }: Addresses, { topic, records }: Load): Promise<void> {
   const args = ['driver', 'subscribe', grpcAddress, topic]
   const child = start(tasksOf(root, 'go'), args, { stdio: 'pipe', timeout: readLimitMs })
   const said = new Said(child)

@@ -19,6 +19,10 @@ export const catalog: Readonly<Record<string, Entry>> = {
   kafka: ["Kafka's own tools against our Kafka listener and against Kafka", () => import('../kafka/benchmark.js')],
   secure: ['one broker with TLS and a token, beside Kafka with SASL_SSL', () => import('../secure/benchmark.js')],
   typical: ['TLS, 8 producers of keyed JSON and a group, beside Kafka', () => import('../typical/benchmark.js')],
+  breadth: [
+    'each feature through each interface, the worst gap to Kafka first',
+    () => import('../breadth/benchmark.js'),
+  ],
   grpc: ["the broker's cost of gRPC, and the SDKs beside Kafka's clients", () => import('../grpc/benchmark.js')],
   scaling: ['ten times the records, partitions or connections', () => import('../scaling/benchmark.js')],
   groups: ['consumer groups beside Kafka', () => import('../groups/benchmark.js')],

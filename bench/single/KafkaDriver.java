@@ -14,6 +14,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
@@ -45,6 +46,8 @@ import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.config.ConfigResource;
+import org.apache.kafka.common.quota.ClientQuotaAlteration;
+import org.apache.kafka.common.quota.ClientQuotaEntity;
 import org.apache.kafka.common.serialization.ByteArrayDeserializer;
 import org.apache.kafka.common.serialization.ByteArraySerializer;
 import org.apache.kafka.common.serialization.StringDeserializer;
@@ -97,6 +100,8 @@ public class KafkaDriver {
       case "share-tool": return shareTool(admin, given, printed);
       case "create": return create(admin, given);
       case "delete": admin.deleteTopics(List.of(given.get("topic"))).all().get(); return "{}";
+      case "count": return counted(endOf(admin, given.get("topic"), Integer.parseInt(given.get("partitions"))), System.nanoTime());
+      case "quota": return quota(admin, Double.parseDouble(given.get("bytesPerSecond")));
       case "produce": return produce(given, printed);
       case "rate": return rate(given);
       case "consume": return consume(given);
@@ -124,21 +129,33 @@ public class KafkaDriver {
   static String create(Admin admin, Map<String, String> given) throws Exception {
     Map<String, String> configs = new HashMap<>(Map.of("file.delete.delay.ms", "500"));
     if ("yes".equals(given.get("synced"))) configs.put("flush.messages", "1");
+    if (!"none".equals(given.getOrDefault("validation", "none"))) configs.put("schema.validation", given.get("validation"));
     NewTopic topic = new NewTopic(given.get("topic"), Integer.parseInt(given.get("partitions")),
       Short.parseShort(given.getOrDefault("copies", "1")));
     admin.createTopics(List.of(topic.configs(configs))).all().get();
-    awaitPartitions(admin, topic);
+    endOf(admin, topic.name(), topic.numPartitions());
     return "{}";
   }
 
-  /** Kafka answers before it has opened the partitions. With 1,000 of them, a producer that started at once hung. */
-  static void awaitPartitions(Admin admin, NewTopic topic) throws Exception {
+  /** Limits what every client may write and read. A rate of 0 removes the quota. */
+  static String quota(Admin admin, double bytesPerSecond) throws Exception {
+    Double rate = bytesPerSecond == 0 ? null : bytesPerSecond;
+    var everyClient = new ClientQuotaEntity(Collections.singletonMap(ClientQuotaEntity.CLIENT_ID, null));
+    var changes = List.of(new ClientQuotaAlteration.Op("producer_byte_rate", rate), new ClientQuotaAlteration.Op("consumer_byte_rate", rate));
+    admin.alterClientQuotas(List.of(new ClientQuotaAlteration(everyClient, changes))).all().get();
+    return "{}";
+  }
+
+  /**
+   * Returns the sum of the end offsets, once all partitions are open. Kafka creates a topic before it has opened them, and
+   * with 1,000 of them, a producer that started at once hung.
+   */
+  static long endOf(Admin admin, String topic, int partitions) throws Exception {
     Map<TopicPartition, OffsetSpec> ends = new HashMap<>();
-    for (int i = 0; i < topic.numPartitions(); i++) ends.put(new TopicPartition(topic.name(), i), OffsetSpec.latest());
+    for (int i = 0; i < partitions; i++) ends.put(new TopicPartition(topic, i), OffsetSpec.latest());
     for (int attempt = 1; ; attempt++) {
       try {
-        admin.listOffsets(ends).all().get();
-        return;
+        return admin.listOffsets(ends).all().get().values().stream().mapToLong((one) -> one.offset()).sum();
       } catch (java.util.concurrent.ExecutionException notYet) {
         if (attempt == 100) throw notYet;
         Thread.sleep(100);
@@ -321,13 +338,15 @@ public class KafkaDriver {
     return String.format(Locale.ROOT, "{\"records\":%d,\"counted\":%d,\"failed\":0,\"seconds\":%.4f,\"latency\":%s}", all, count, seconds, text);
   }
 
-  // ---- producers and a group, for bench/typical
+  // ---- producers and groups, for bench/typical and bench/breadth
 
-  /** The load of bench/client/typical.ts, with lz4. Each producer and each member has its own thread. */
+  /** The load of bench/client/typical.ts. Each producer and each member has its own thread. */
   static class Typical {
     final Map<String, String> given;
     final String topic;
-    final int partitions, members, producerCount, rate;
+    final int partitions, groups, members, producerCount, rate, recordsPerTransaction;
+    final boolean isWaiting, isBehind;
+    final byte[][] traceParents;
     final String[][] orders;
     final List<KafkaProducer<String, String>> producers = new ArrayList<>();
     final List<Future<?>> readers = new ArrayList<>();
@@ -345,6 +364,11 @@ public class KafkaDriver {
       topic = given.get("topic");
       partitions = Integer.parseInt(given.get("partitions"));
       members = Integer.parseInt(given.get("members"));
+      groups = Integer.parseInt(given.get("groups"));
+      recordsPerTransaction = Integer.parseInt(given.get("recordsPerTransaction"));
+      isWaiting = Boolean.parseBoolean(given.get("isWaiting"));
+      isBehind = Boolean.parseBoolean(given.get("isBehind"));
+      traceParents = Arrays.stream(given.get("traceParents").split(",")).filter((one) -> !one.isEmpty()).map(String::getBytes).toArray(byte[][]::new);
       producerCount = Integer.parseInt(given.get("producers"));
       rate = Integer.parseInt(given.get("rate"));
       orders = Files.readAllLines(Path.of(given.get("orders"))).stream().map((line) -> line.split("\t")).toArray(String[][]::new);
@@ -354,12 +378,17 @@ public class KafkaDriver {
     String measure(Admin admin) throws Exception {
       create(admin, given);
       try {
-        for (int i = 0; i < members; i++) readers.add(threads.submit(this::readAlong));
         Properties settings = settingsIn(given.get("config"));
-        settings.putAll(Map.of("compression.type", "lz4", "linger.ms", given.get("lingerMs"), "buffer.memory", given.get("bufferBytes")));
-        for (int i = 0; i < producerCount; i++) producers.add(new KafkaProducer<>(settings, new StringSerializer(), new StringSerializer()));
-        for (var producer : producers) producer.partitionsFor(topic);
-        if (!await(() -> joined.get() == members)) throw new IllegalStateException("the members got no equal shares in 30 s");
+        settings.putAll(Map.of("compression.type", given.get("codec"), "linger.ms", given.get("lingerMs"), "buffer.memory", given.get("bufferBytes")));
+        for (int i = 0; i < producerCount; i++) {
+          if (recordsPerTransaction > 0) settings.put("transactional.id", topic + "-" + i);
+          producers.add(new KafkaProducer<>(settings, new StringSerializer(), new StringSerializer()));
+          producers.get(i).partitionsFor(topic);
+          if (recordsPerTransaction > 0) producers.get(i).initTransactions();
+        }
+        if (isBehind) return run(Double.parseDouble(given.get("seconds")));
+        join();
+        if (!await(() -> joined.get() == groups * members)) throw new IllegalStateException("the members got no equal shares in 30 s");
         run(Double.parseDouble(given.get("warmUpSeconds")));
         return run(Double.parseDouble(given.get("seconds")));
       } finally {
@@ -371,48 +400,67 @@ public class KafkaDriver {
       }
     }
 
+    void join() {
+      for (int i = 0; i < groups * members; i++) {
+        String group = topic + "-" + i / members;
+        readers.add(threads.submit(() -> readAlong(group)));
+      }
+    }
+
     String run(double seconds) throws Exception {
       long sentBefore = sent.get(), cpuBefore = brokerCpuMs(), start = System.nanoTime();
       List<Callable<Void>> writers = new ArrayList<>();
-      for (var producer : producers) writers.add(() -> write(producers.indexOf(producer), start, start + (long) (seconds * 1e9)));
+      long first = start, end = start + (long) (seconds * 1e9);
+      for (var producer : producers) writers.add(() -> write(producers.indexOf(producer), first, end));
       for (var writer : threads.invokeAll(writers)) writer.get();
-      if (!await(() -> read.get() == sent.get())) throw new IllegalStateException("the group read " + read + " of " + sent + " records");
-      if (unreadSum.get() != 0) throw new IllegalStateException("the group read other records than were written");
+      if (isBehind) {
+        cpuBefore = brokerCpuMs();
+        start = System.nanoTime();
+        join();
+      }
+      if (!await(() -> read.get() == groups * sent.get())) throw new IllegalStateException("the groups read " + read + " of " + groups * sent.get() + " records");
+      if (unreadSum.get() != 0) throw new IllegalStateException("a group read other records than were written");
       double took = (System.nanoTime() - start) / 1e9;
       var found = latenciesNs.getIntervalHistogram();
       return String.format(Locale.ROOT, "{\"counted\":%d,\"seconds\":%.4f,\"brokerSeconds\":%.3f,\"latency\":{\"p50Ms\":%.3f,\"p99Ms\":%.3f}}",
         sent.get() - sentBefore, took, (brokerCpuMs() - cpuBefore) / 1e3, found.getValueAtPercentile(50) / 1e6, found.getValueAtPercentile(99) / 1e6);
     }
 
-    Void write(int id, long start, long end) {
+    Void write(int id, long start, long end) throws Exception {
       var producer = producers.get(id);
       long count = 0, sum = 0;
       for (;; count++) {
         long due = rate == 0 ? System.nanoTime() : start + (count * producerCount + id) * 1000 / rate * 1_000_000L;
-        if (due >= end) break;
+        boolean isInTransaction = recordsPerTransaction > 0 && count % recordsPerTransaction > 0;
+        if (due >= end && !isInTransaction) break;
+        if (recordsPerTransaction > 0 && !isInTransaction) producer.beginTransaction();
         while (rate > 0 && System.nanoTime() < due) LockSupport.parkNanos(due - System.nanoTime());
         long number = (sentBy[id] + count) * producerCount + id;
         String[] order = orders[(int) (number % orders.length)];
         var record = new ProducerRecord<>(topic, order[0], order[1]);
         record.headers().add("trace", ByteBuffer.allocate(16).putLong(number).putLong(due).array());
-        producer.send(record, (stored, error) -> { if (error != null) failure = error; });
+        if (traceParents.length > 0) record.headers().add("traceparent", traceParents[number % 1000 == 0 ? 1 : 0]);
+        var answer = producer.send(record, (stored, error) -> { if (error != null) failure = error; });
+        if (isWaiting) answer.get();
+        if (recordsPerTransaction > 0 && (count + 1) % recordsPerTransaction == 0) producer.commitTransaction();
         sum += number;
       }
       producer.flush();
       sentBy[id] += count;
-      unreadSum.addAndGet(sum);
+      unreadSum.addAndGet(groups * sum);
       sent.addAndGet(count);
       return null;
     }
 
-    Void readAlong() throws Exception {
+    Void readAlong(String group) throws Exception {
       Properties settings = settingsIn(given.get("config"));
       // The first member learns of the second by a heartbeat, which by default would delay each run by 3 s.
-      settings.putAll(Map.of("group.id", topic, "auto.offset.reset", "earliest", "heartbeat.interval.ms", "500"));
+      settings.putAll(Map.of("group.id", group, "auto.offset.reset", "earliest", "heartbeat.interval.ms", "500"));
+      if (recordsPerTransaction > 0) settings.put("isolation.level", "read_committed");
       long[] nextNumbers = new long[partitions * producerCount];
       try (var consumer = new KafkaConsumer<>(settings, new StringDeserializer(), new StringDeserializer())) {
         consumer.subscribe(List.of(topic));
-        while (!isOver && consumer.assignment().size() != partitions / members) consumer.poll(Duration.ofMillis(20));
+        while (!isOver && !isBehind && consumer.assignment().size() != partitions / members) consumer.poll(Duration.ofMillis(20));
         joined.incrementAndGet();
         while (!isOver) {
           var polled = consumer.poll(Duration.ofMillis(100));

@@ -17,6 +17,7 @@ const titles: Readonly<Record<string, Figure>> = {
   shardSecondsPerMillion: { title: 'the shard, µs a record' },
   otherSecondsPerMillion: detail('other threads, µs a record'),
   shardsPerMain: { title: 'shards that main can feed', isHigherBetter: true },
+  busiestThreadPercent: detail('the busiest thread, % of the CPU'),
   compilingPercent: { ...detail('JVMs compiling, % of a core'), isNeutral: true },
   gcPausesPerMinute: detail('all threads, GC pauses over 1 ms a minute'),
   p50Ms: { title: 'P50, ms' },

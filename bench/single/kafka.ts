@@ -199,7 +199,7 @@ export class Kafka {
     return file
   }
 
-  async command(verb: string, given: Readonly<Record<string, string | number>>): Promise<Answer> {
+  async command(verb: string, given: Readonly<Record<string, string | number | boolean>>): Promise<Answer> {
     if (this.driver === undefined || !isRunning(this.driver))
       throw new Error('the JVM that drives Kafka is not running')
     const { driver } = this

@@ -71,6 +71,16 @@ export class ServerProcess {
     return cpuSecondsOf(this.pid)
   }
 
+  /** A broker settles records after it has acknowledged them. That work belongs to the run that wrote them. */
+  async cpuSecondsOnceQuiet(): Promise<number> {
+    for (let tries = 0; tries < 25; tries++) {
+      const before = this.cpuSeconds()
+      await pause(200)
+      if (this.cpuSeconds() - before < 0.015) break
+    }
+    return this.cpuSeconds()
+  }
+
   residentMiB(): number {
     return residentMiBOf(this.pid) ?? Number.NaN
   }

@@ -56,7 +56,7 @@ function recordWith(flags: string): ProducerRecord {
 }
 
 /** Returns its port. It ends with this process. */
-async function startCollector(): Promise<number> {
+export async function startCollector(): Promise<number> {
   const port = await freePort()
   const server = createServer((request, response) => request.resume().on('end', () => response.end()))
   await once(server.listen(port, '127.0.0.1').unref(), 'listening')

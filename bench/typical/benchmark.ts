@@ -11,14 +11,19 @@ import {
   type Row,
   type Turn,
 } from '../runner/benchmark.js'
-import { againstOption } from '../runner/checkouts.js'
+import { againstOption, originalOf } from '../runner/checkouts.js'
 import { count } from '../runner/options.js'
 import { titled } from '../single/figures.js'
 import { kafkaNames } from '../single/kafka.js'
 import { rowWarmUpSeconds, warmLimitOption } from '../support/warm-jvms.js'
-import { measureRun, type Stage, startStage } from './stage.js'
+import { measureRun, type Stage, startStage, typicalShape } from './stage.js'
 
-const names = { streambus: 'StreamBus', 'streambus-java': "StreamBus, Java's client", kafka: kafkaNames.kafka }
+const names = {
+  streambus: 'StreamBus',
+  'streambus-plain': 'StreamBus, uncompressed',
+  'streambus-java': "StreamBus, Java's client",
+  kafka: kafkaNames.kafka,
+}
 const overKafka = (aim: Aim): Aim[] =>
   ['streambus', 'streambus-java'].map((subject) => ({ ...aim, subject, over: { subject: 'kafka' } }))
 
@@ -30,14 +35,18 @@ export const benchmark = defineBenchmark({
       ...count(0, "records/s of typical-p99; 0 is half of Kafka's rate, or else of the slowest subject's"),
       mayBeZero: true,
     },
+    threads: { ...count(0, 'our shards, and as many network threads; 0 is the default'), mayBeZero: true },
     'warm-limit': warmLimitOption,
     against: againstOption,
   },
-  plan({ seconds, rate, 'warm-limit': warmLimitSeconds }) {
+  plan({ seconds, rate, threads, 'warm-limit': warmLimitSeconds }) {
     const subjects = Object.keys(names)
+    const settings = threads === 0 ? {} : { STREAMBUS_SHARDS: String(threads) }
     const measure = (stage: Stage, { subject, round }: Turn, wantedRate: number): Promise<Figures> => {
       const runSeconds = round > 0 ? seconds * (wantedRate > 0 ? 3 : 1) : rowWarmUpSeconds(warmLimitSeconds) / 2
-      return measureRun(stage.get(subject)!, wantedRate, runSeconds)
+      const codec = originalOf(subject) === 'streambus-plain' ? 'none' : typicalShape.codec
+      const run = { ...typicalShape, codec, orders: stage.orders, rate: wantedRate, seconds: runSeconds }
+      return measureRun(stage.subjects.get(subject)!, run)
     }
     const rows: Row<Stage>[] = [
       {
@@ -45,7 +54,7 @@ export const benchmark = defineBenchmark({
         title: 'written and read, flat out',
         subjects,
         figures: {
-          ...titled(['recordsPerSecond', 'brokerSecondsPerMillion', 'compilingPercent']),
+          ...titled(['recordsPerSecond', 'brokerSecondsPerMillion', 'busiestThreadPercent', 'compilingPercent']),
           largestResidentMiB: { title: 'peak memory, MiB' },
         },
         aims: overKafka({ figure: 'recordsPerSecond', atLeast: 1.3 }),
@@ -76,8 +85,9 @@ export const benchmark = defineBenchmark({
     const partOf = (copies: 1 | 3, ownRows: readonly Row<Stage>[]): Part<Stage> =>
       definePart({
         rows: ownRows,
-        start: (places, ids) => startStage(places, ids, copies, warmLimitSeconds),
-        stop: (stage) => Promise.all(stage.get('kafka')?.servers.map((server) => server.stop('SIGKILL')) ?? []),
+        start: (places, ids) => startStage(places, ids, copies, warmLimitSeconds, settings),
+        stop: (stage) =>
+          Promise.all(stage.subjects.get('kafka')?.servers.map((server) => server.stop('SIGKILL')) ?? []),
       })
     return { subjects: names, parts: [partOf(1, rows), partOf(3, [withCopies])] }
   },

@@ -1,36 +1,53 @@
 /**
  * The records of `typical`, and the check that a group read them. KafkaDriver.java has the same check.
- * Runs on: main, client processes, and tests. Touches: nothing.
+ * Runs on: main, client processes, and tests. Touches: files of orders.
  */
 import { createHash } from 'node:crypto'
+import { readFileSync, writeFileSync } from 'node:fs'
 
 export type Order = readonly [key: string, json: string]
 
-/** A prime, so that each producer sends every order in turn. */
-const orderCount = 10_007
+/** Primes, so that each producer sends every order in turn. */
+const orderCounts = [10_007, 1009, 101]
+const maxTotalBytes = 16e6
 const cities = ['Amsterdam', 'Lisbon', 'Nairobi', 'Osaka', 'Toronto', 'Santiago', 'Wellington']
 const states = ['created', 'paid', 'packed', 'shipped', 'delivered']
+/** An order has about this much JSON beside its items, and for each item. */
+const [headBytes, itemBytes] = [205, 42]
 
-/** Returns the same orders each time, with about 300 bytes of JSON each. */
-export function createOrders(): Order[] {
-  return Array.from({ length: orderCount }, (_, index) => {
-    const random = createHash('sha256').update(String(index)).digest()
+/** The same size and seed give the same orders. The smallest have about 100 bytes of JSON. */
+export function createOrders(sizeBytes = 300, seed = 0): Order[] {
+  const length = orderCounts.find((count) => count * sizeBytes <= maxTotalBytes) ?? orderCounts.at(-1)!
+  const itemCount = Math.max(0, Math.round((sizeBytes - headBytes) / itemBytes))
+  return Array.from({ length }, (_, index) => {
+    const random = createHash('shake256', { outputLength: 24 + 4 * itemCount })
+      .update(`${seed} ${index}`)
+      .digest()
     const below = (limit: number, position: number): number => random.readUInt16BE(position) % limit
-    const order = {
-      id: random.toString('hex', 0, 16),
-      customer: `customer-${index}`,
-      state: states[below(states.length, 16)],
+    const customer = `customer-${index}`
+    const head = { id: random.toString('hex', 0, 16), customer, state: states[below(states.length, 16)] }
+    const details = sizeBytes >= headBytes && {
       createdAt: new Date(1.7e12 + random.readUInt32BE(16)).toISOString(),
       currency: 'EUR',
       address: { city: cities[below(cities.length, 20)], postcode: String(below(65_536, 22)) },
-      items: [24, 28].map((at) => ({
+      items: Array.from({ length: itemCount }, (_, item) => 24 + 4 * item).map((at) => ({
         sku: `sku-${below(9999, at)}`,
         count: 1 + below(5, at),
         cents: below(9999, at + 2),
       })),
     }
-    return [order.customer, JSON.stringify(order)]
+    return [customer, JSON.stringify({ ...head, ...details })]
   })
+}
+
+/** Writes a line for each order, with a tab after the key. */
+export function writeOrders(file: string, orders: readonly Order[]): void {
+  writeFileSync(file, orders.map((order) => `${order.join('\t')}\n`).join(''))
+}
+
+export function readOrders(file: string): Order[] {
+  const lines = readFileSync(file, 'utf8').trimEnd().split('\n')
+  return lines.map((line) => [line.slice(0, line.indexOf('\t')), line.slice(line.indexOf('\t') + 1)])
 }
 
 /** Record N comes from producer N modulo the producers, and holds order N modulo the orders. */
