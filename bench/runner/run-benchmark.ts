@@ -131,7 +131,8 @@ function printProgress({ round, subject, figures = {}, failed, isVoid }: Sample,
 function reportOf(plan: Plan, results: Results): string {
   const rows = rowsOf(plan)
   const tables = plan.report?.(results.samples) ?? `${figuresTable(rows, results)}\n\n${aimsTable(rows, results)}`
-  const ratios = plan.checkouts === undefined ? '' : ratiosTable(plan, results)
+  const hasRatios = plan.checkouts !== undefined && (plan.report === undefined || plan.checkouts.length > 0)
+  const ratios = !hasRatios ? '' : ratiosTable(plan, results)
   return `\n${captionOf(results)}\n\n${tables.trimEnd()}\n\n${ratios}`.trimEnd()
 }
 

@@ -130,7 +130,13 @@ export const parts: Readonly<Record<string, Part>> = {
   'sdk-together': sdk('together'),
   containers: { serial: ['npm run test:kubernetes', 'npm run test:containers'] },
   packages: {
-    serial: ['npm run raft:check', 'npm run check:packages', 'npm run release -- --trial', 'npm run check:executable'],
+    serial: [
+      'npm run raft:check',
+      'node tools/block-codecs/build.mjs --check',
+      'npm run check:packages',
+      'npm run release -- --trial',
+      'npm run check:executable',
+    ],
   },
   speed: {
     serial: ['npm run demo -- --seconds 10 --kill-every 3 --plain'],

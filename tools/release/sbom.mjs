@@ -34,6 +34,7 @@ export function billsOfMaterials(version, date) {
           ...componentsOf(sbom, ofBroker).map((one) => (isMarkedDevelopment(one) ? required(one) : one)),
           ...componentsOf(sbom, bundled).map(required),
           ...goComponents(),
+          ...rustComponents(),
         ],
       ),
     },
@@ -100,6 +101,19 @@ function goComponents() {
     version,
     scope: 'required',
     purl: `pkg:golang/${name}@${version}`,
+  }))
+}
+
+/** What the decoders of lz4 and snappy blocks are made from. */
+function rustComponents() {
+  const text = readFileSync(join(root, 'tools/block-codecs/Cargo.lock'), 'utf8')
+  return [...text.matchAll(/^name = "(.+)"\nversion = "(.+)"\nsource/gm)].map(([, name, version]) => ({
+    'bom-ref': `${name}@${version}`,
+    type: 'library',
+    name,
+    version,
+    scope: 'required',
+    purl: `pkg:cargo/${name}@${version}`,
   }))
 }
 

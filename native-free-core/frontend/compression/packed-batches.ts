@@ -1,7 +1,7 @@
 /**
  * Decompresses batches on their way to a shard, and checks their records and schemas before they enter its ring.
  * Where the topic's compression.type applies, it then gives them that codec.
- * Runs on: front-end threads; codecs on threads of their own. Touches: the shards' proxies.
+ * Runs on: front-end threads; the codecs of large batches on threads of their own. Touches: the shards' proxies.
  *
  * A shard doesn't do this: its other partitions would wait, and native codecs free their memory only when an event
  * loop turns. A connection's batches keep their order, so those behind a compressed batch wait for it.
@@ -11,7 +11,7 @@ import { copyBytes } from '#core/base/bytes/copy-bytes.js'
 import { defaultMaxDecompressedBytes } from '#core/base/config/buffer-sizes.js'
 import type { ThreadGate } from '../fair/thread-gate.js'
 import { errorTable } from '#core/base/errors/error-table.js'
-import { findBadRecords, isBadDelay, isBadTime, type TimeLimits } from '#core/storage/log/bad-records.js'
+import { findBadRecords, type TimeLimits } from '#core/storage/log/bad-records.js'
 import { refusalCode } from '#core/storage/log/batch-refusal.js'
 import { checkCopiedBatch, isCopied, missingRecordsOf } from '#core/storage/log/copied-batch.js'
 import {
@@ -20,7 +20,6 @@ import {
   type BatchProblem,
   batchHeaderBytes,
   checkProducedBatch,
-  correctMaxTimestamp,
   minRecordBytes,
   RecordBatchView,
 } from '#core/storage/log/record-batch.js'
@@ -30,7 +29,7 @@ import { maxUnpackedBytes } from '#core/storage/log/unpacked-size.js'
 import type { Principal } from '../auth/principal.js'
 import type { ProducedBatch, ProduceOwner, ProduceTarget } from '../shards/produce-target.js'
 import { mayWait, type WaitingBudget, waitingOverheadBytes } from '../shards/waiting-budget.js'
-import { maxQuickPackedBytes, passesQuickCheck, type QuickRules, type QuickUnpack } from './quick-check.js'
+import { applyTimes, maxQuickBytes, quicklyChecked, type QuickUnpack, type TimeRules } from './quick-check.js'
 import type { Pack } from './packers.js'
 import { type TopicCodec, withRecords } from './topic-codec.js'
 import { UnpackingBudget } from './unpacking-budget.js'
@@ -51,8 +50,7 @@ export interface Codecs {
   prepare(): void
   /** Returns undefined if the codec's package is not installed. */
   unpackerOf(codec: number): Unpack | undefined
-  /** Returns undefined unless the codec is fast enough to run on this thread. */
-  quickUnpackerOf?(codec: number): QuickUnpack | undefined
+  readonly unpackAtOnce?: QuickUnpack
   /** Returns undefined if the codec's package is not installed. */
   packerOf?(codec: number): Pack | undefined
 }
@@ -62,6 +60,9 @@ interface BatchOwner extends ProduceOwner {
 }
 
 type Verdict = BatchProblem | 'timestamp' | 'ok'
+
+/** What the quick check has found to be right. After `records`, the registry has to judge the schemas. */
+type Passed = 'nothing' | 'records' | 'all'
 
 interface Times {
   /** The wall clock. */
@@ -155,18 +156,16 @@ export class PackedBatches {
   }
 
   /** Returns undefined if the batch keeps its codec. The shard refuses one that is too large as it came. */
-  private wantedFor({ partitionId, bytes, start, length }: ProducedBatch): TopicCodec | undefined {
-    const wanted = this.topicCodecOf?.(partitionId)
-    if (wanted === undefined || length <= batchHeaderBytes || length > wanted.maxBytes) return undefined
-    const codec = bytes[start + BatchLayout.attributesAt + 1]! & BatchAttribute.codecMask
-    return codec === wanted.codec ? undefined : wanted
+  private wantedFor(produced: ProducedBatch): TopicCodec | undefined {
+    const wanted = this.topicCodecOf?.(produced.partitionId)
+    if (wanted === undefined || produced.length <= batchHeaderBytes || produced.length > wanted.maxBytes)
+      return undefined
+    return codecOf(produced) === wanted.codec ? undefined : wanted
   }
 
   /** Returns whether the batch is compressed, or follows one that waits here. */
-  mustUnpack(owner: BatchOwner, { bytes, start, length }: ProducedBatch): boolean {
-    const isCompressed =
-      length > batchHeaderBytes && (bytes[start + BatchLayout.attributesAt + 1]! & BatchAttribute.codecMask) !== 0
-    return isCompressed || this.isWaiting(owner)
+  mustUnpack(owner: BatchOwner, produced: ProducedBatch): boolean {
+    return codecOf(produced) !== 0 || this.isWaiting(owner)
   }
 
   waitingBytesOf({ payer }: Account): number {
@@ -178,11 +177,15 @@ export class PackedBatches {
   }
 
   /** Like `ShardProxy.produce`. The owner is notified of a refusal later, never during the call. */
-  produce(proxy: ProduceTarget, owner: BatchOwner, produced: ProducedBatch, origin?: 'forwarded'): number {
-    const { bytes, start, length } = produced
+  produce(proxy: ProduceTarget, owner: BatchOwner, sent: ProducedBatch, origin?: 'forwarded'): number {
+    const { bytes, start, length, partitionId } = sent
     if (length > proxy.largestBatchBytes) return errorTable.MESSAGE_TOO_LARGE.code
-    const isDeferred = this.quickUnpackerFor(produced) !== undefined && this.turns.isOver()
-    const isChecked = !isDeferred && this.passesAtOnce(produced)
+    const produced = this.tracer === undefined ? sent : { ...sent, sampled: this.tracer.listFor(owner) }
+    const topic = origin === 'forwarded' ? undefined : this.schemas?.topicOf(partitionId)
+    const isQuick = codecOf(sent) !== 0 && length <= maxQuickBytes && this.codecs.unpackAtOnce !== undefined
+    const isDeferred = isQuick && this.turns.isOver()
+    const passed = isQuick && !isDeferred ? this.checkAtOnce(owner, produced, topic) : 'nothing'
+    const isChecked = passed === 'all'
     const wanted = origin === 'forwarded' ? undefined : this.wantedFor(produced)
     if (isChecked && wanted === undefined && !this.isWaiting(owner)) return proxy.produce(owner, produced)
     const queue = this.queues.get(owner) ?? { account: payerOf(owner), batches: [], deferred: [], sizeBytes: 0 }
@@ -193,23 +196,22 @@ export class PackedBatches {
     queue.sizeBytes += cost
     addTo(this.bytesByAccount, queue.account, cost)
     this.queues.set(owner, queue)
-    const block =
-      (isDeferred || isChecked) && length >= pooledFromBytes ? pool.take(length, snugSizeFor(length)) : undefined
+    const block = length >= pooledFromBytes ? pool.take(length, snugSizeFor(length)) : undefined
     const own = block?.bytes.subarray(0, length) ?? new Uint8Array(length)
     copyBytes(bytes.subarray(start, start + length), own, 0)
     const batch: WaitingBatch = {
       proxy,
       block,
-      produced: { ...produced, bytes: own, start: 0, sampled: this.tracer?.listFor(owner) },
-      keys: this.keyRulesOf(produced.partitionId),
+      produced: { ...produced, bytes: own, start: 0 },
+      keys: this.keyRulesOf(partitionId),
       verdict: isChecked ? 'ok' : undefined,
       detail: -1,
       wanted,
-      unchecked: origin === 'forwarded' ? undefined : this.schemas?.topicOf(produced.partitionId),
+      unchecked: topic,
     }
     queue.batches.push(batch)
     if (isDeferred && queue.deferred.push(batch) === 1) this.checkDeferredSoon(owner, queue)
-    if (!isDeferred && !isChecked) this.checkFully(owner, queue, batch)
+    if (!isDeferred && !isChecked) this.checkRest(owner, queue, batch, passed)
     if (isChecked && queue.batches.length === 1) this.repackFirst(owner, queue)
     return 0
   }
@@ -218,8 +220,9 @@ export class PackedBatches {
     const step = (): void => {
       do {
         const batch = queue.deferred.shift()!
-        if (this.passesAtOnce(batch.produced)) batch.verdict = 'ok'
-        else this.checkFully(owner, queue, batch)
+        const passed = this.checkAtOnce(owner, batch.produced, batch.unchecked)
+        if (passed === 'all') batch.verdict = 'ok'
+        else this.checkRest(owner, queue, batch, passed)
       } while (queue.deferred.length > 0 && !this.turns.isOver())
       if (queue.deferred.length > 0) this.checkDeferredSoon(owner, queue)
       this.release(owner, queue)
@@ -227,32 +230,30 @@ export class PackedBatches {
     this.turns.wait(owner.account ?? queue.account, 'records', step, owner)
   }
 
-  private checkFully(owner: BatchOwner, queue: SenderQueue, batch: WaitingBatch): void {
+  private checkRest(owner: BatchOwner, queue: SenderQueue, batch: WaitingBatch, passed: Passed): void {
     const account = owner.account ?? queue.account
-    void this.check(batch, account).then(async (verdict) => {
+    const checking = passed === 'records' ? Promise.resolve<Verdict>('ok') : this.check(batch, account)
+    void checking.then(async (verdict) => {
       batch.verdict =
         verdict === 'ok' && batch.unchecked ? await this.checkSchemas(batch, batch.unchecked, account) : verdict
       this.release(owner, queue)
     })
   }
 
-  /** Returns undefined if the batch needs the full check, as spans and schemas do. */
-  private quickUnpackerFor({ bytes, start, length, partitionId }: ProducedBatch): QuickUnpack | undefined {
-    if (length <= batchHeaderBytes || length > maxQuickPackedBytes || this.tracer !== undefined) return undefined
-    if (this.schemas?.topicOf(partitionId) !== undefined) return undefined
-    return this.codecs.quickUnpackerOf?.(bytes[start + BatchLayout.attributesAt + 1]! & BatchAttribute.codecMask)
-  }
-
-  /** Call it only while the sender's step has time left. */
-  private passesAtOnce(produced: ProducedBatch): boolean {
+  /** Call it only while the sender's step has time left. `topic` is given if it has schemas. */
+  private checkAtOnce(owner: BatchOwner, produced: ProducedBatch, topic: TopicImage | undefined): Passed {
     const { bytes, start, length, partitionId } = produced
-    const unpack = this.quickUnpackerFor(produced)
-    if (unpack === undefined) return false
-    return passesQuickCheck(new RecordBatchView(bytes.subarray(start, start + length)), unpack, {
+    this.codecs.prepare()
+    const batch = new RecordBatchView(bytes.subarray(start, start + length))
+    const records = quicklyChecked(batch, this.codecs.unpackAtOnce!, {
       keys: this.keyRulesOf(partitionId),
       limits: this.times?.limitsOf(partitionId),
       nowMs: this.times?.nowMs() ?? 0,
     })
+    if (records === undefined) return 'nothing'
+    produced.sampled?.scan(records, 0, records.length)
+    if (topic === undefined) return 'all'
+    return this.schemas!.passes(topic, batch, owner.account ?? payerOf(owner), records) ? 'all' : 'records'
   }
 
   /** Passes the checked batches to their shards, and stops at the first unchecked one. */
@@ -384,6 +385,10 @@ export class PackedBatches {
   }
 }
 
+function codecOf({ bytes, start, length }: ProducedBatch): number {
+  return length > batchHeaderBytes ? bytes[start + BatchLayout.attributesAt + 1]! & BatchAttribute.codecMask : 0
+}
+
 function codeOf(verdict: Exclude<Verdict, 'ok'>): number {
   return verdict === 'timestamp' ? errorTable.INVALID_TIMESTAMP.code : refusalCode(verdict)
 }
@@ -402,12 +407,12 @@ async function checkRecords(
   batch: RecordBatchView,
   records: Uint8Array,
   turn: () => Promise<void> | undefined,
-  { limits, nowMs }: Pick<QuickRules, 'limits' | 'nowMs'>,
+  rules: TimeRules,
 ): Promise<Verdict> {
   const check = new RecordCheck()
   check.keys = isCopied(batch.view, batch.position, batch.sizeBytes) ? anyKeys : waiting.keys
   check.maxMissing = missingRecordsOf(batch.view, batch.position)
-  const { recordCount, baseTimestamp } = batch
+  const { recordCount } = batch
   for (let from = 0; from < recordCount; from = check.index + 1) {
     await turn()
     check.headersLeft = headersPerTurn
@@ -420,18 +425,7 @@ async function checkRecords(
     waiting.produced.sampled?.scan(records, start, check.position)
   }
   if (check.position !== records.length) return 'records'
-  const maxTimestamp = baseTimestamp + check.largestDelta
-  const minTimestamp = baseTimestamp + check.minDelta
-  if (!Number.isSafeInteger(maxTimestamp) || !Number.isSafeInteger(minTimestamp)) return 'number'
-  if (limits !== undefined && isBadDelay(baseTimestamp + check.dueDelta, limits, nowMs)) {
-    waiting.detail = check.dueIndex
-    return 'delay'
-  }
-  const isRefused = (timestamp: number): boolean => limits !== undefined && isBadTime(timestamp, limits, nowMs)
-  if (isRefused(maxTimestamp) || isRefused(minTimestamp)) {
-    waiting.detail = isRefused(maxTimestamp) ? maxTimestamp : minTimestamp
-    return 'timestamp'
-  }
-  if (maxTimestamp !== batch.maxTimestamp) correctMaxTimestamp(batch.bytes, batch.view, batch.position, maxTimestamp)
-  return 'ok'
+  const problem = applyTimes(batch, check, rules)
+  if (problem !== undefined) waiting.detail = problem.detail
+  return problem?.verdict ?? 'ok'
 }

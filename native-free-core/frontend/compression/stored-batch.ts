@@ -1,12 +1,13 @@
 /**
  * Opens a stored batch for a front end that reads its records: the checksum, the size limit, the budget and the codec.
- * Runs on: front-end threads; codecs on threads of their own. Touches: the budget for unpacking.
+ * Runs on: front-end threads; the codecs of large batches on threads of their own. Touches: the budget for unpacking.
  */
 import { defaultMaxDecompressedBytes } from '#core/base/config/buffer-sizes.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { batchError, batchHeaderBytes, codecNames, type RecordBatchView } from '#core/storage/log/record-batch.js'
 import { maxUnpackedBytes } from '#core/storage/log/unpacked-size.js'
 import type { Account } from '../fair/account.js'
+import type { ThreadGate } from '../fair/thread-gate.js'
 import type { BaseServices } from '../front-end-services.js'
 import type { Codecs } from './packed-batches.js'
 import type { UnpackingBudget } from './unpacking-budget.js'
@@ -14,6 +15,7 @@ import type { UnpackingBudget } from './unpacking-budget.js'
 export interface Unpacking {
   readonly codecs: Codecs
   readonly unpackingBudget: UnpackingBudget
+  readonly turns: ThreadGate
   readonly account: Account
   /** The most that one batch may unpack to. */
   readonly maxBytes: number
@@ -24,7 +26,8 @@ export function unpackingFor(
   account: Account,
   maxBytes = defaultMaxDecompressedBytes,
 ): Unpacking {
-  return { codecs: services.context.codecs, unpackingBudget: services.packed.unpackingBudget, account, maxBytes }
+  const { codecs, router } = services.context
+  return { codecs, unpackingBudget: services.packed.unpackingBudget, turns: router.turns, account, maxBytes }
 }
 
 /**
@@ -48,12 +51,15 @@ async function unpack(batch: RecordBatchView, unpacking: Unpacking, where: strin
   const { codec, position } = batch
   const { codecs, unpackingBudget, account, maxBytes } = unpacking
   const name = codecNames[codec] ?? `codec ${codec}`
+  const packed = batch.bytes.subarray(position + batchHeaderBytes, position + batch.sizeBytes)
+  await unpacking.turns.turn(account, 'records')
+  const atOnce = codecs.unpackAtOnce?.(codec, packed)
+  if (atOnce !== undefined && atOnce.length <= maxBytes) return atOnce.slice()
   const unpacker = codecs.unpackerOf(codec)
   if (unpacker === undefined) {
     const what = `${where} is compressed with ${name}, and the broker lacks the package for it`
     throw new StreamBusError('UNSUPPORTED_COMPRESSION_TYPE', what)
   }
-  const packed = batch.bytes.subarray(position + batchHeaderBytes, position + batch.sizeBytes)
   try {
     const boundBytes = maxUnpackedBytes(codec, packed, maxBytes + 1)
     if (boundBytes <= maxBytes) {

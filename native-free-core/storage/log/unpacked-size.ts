@@ -126,25 +126,33 @@ const ZstdBlock = { raw: 0, rle: 1, compressed: 2 } as const
 
 /**
  * Measures all frames in `bytes`. A compressed block counts at its maximum size, so the result is up to 128 KiB too
- * large per frame. Stops counting beyond `enoughBytes`. Throws if the bytes aren't zstd frames.
+ * large per frame. Stops counting beyond `enoughBytes`. Throws if the bytes aren't zstd frames. With
+ * `minBlockBytes`, every block and skipped frame counts as at least that much, which also limits their number.
  */
-export function zstdMaxBytes(bytes: Uint8Array, enoughBytes: number): number {
+export function zstdMaxBytes(bytes: Uint8Array, enoughBytes: number, minBlockBytes = 0): number {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
-  const total = { unpackedBytes: 0 }
+  const total = { unpackedBytes: 0, minBlockBytes }
   let position = 0
   if (bytes.length === 0) throw new Error('no zstd frame')
   while (position < bytes.length) {
     if (position + 8 > bytes.length) throw new Error('a zstd frame that is cut off')
     const magic = view.getUint32(position, true)
-    if ((magic & 0xffff_fff0) >>> 0 === skippableMagic) position += 8 + view.getUint32(position + 4, true)
-    else if (magic === zstdMagic) position = zstdFrameEnd(bytes, position, total, enoughBytes)
+    if ((magic & 0xffff_fff0) >>> 0 === skippableMagic) {
+      position += 8 + view.getUint32(position + 4, true)
+      total.unpackedBytes += minBlockBytes
+    } else if (magic === zstdMagic) position = zstdFrameEnd(bytes, position, total, enoughBytes)
     else throw new Error('no zstd frame')
     if (total.unpackedBytes > enoughBytes) break
   }
   return total.unpackedBytes
 }
 
-function zstdFrameEnd(bytes: Uint8Array, start: number, total: { unpackedBytes: number }, enoughBytes: number): number {
+function zstdFrameEnd(
+  bytes: Uint8Array,
+  start: number,
+  total: { unpackedBytes: number; readonly minBlockBytes: number },
+  enoughBytes: number,
+): number {
   const descriptor = byteAt(bytes, start + 4)
   const isSingleSegment = (descriptor & 32) !== 0
   const sizeFlag = descriptor >> 6
@@ -159,7 +167,7 @@ function zstdFrameEnd(bytes: Uint8Array, start: number, total: { unpackedBytes: 
     const size = header >>> 3
     if (type === 3) throw new Error('a zstd block of an unknown type')
     position += 3 + (type === ZstdBlock.rle ? 1 : size)
-    total.unpackedBytes += type === ZstdBlock.compressed ? blockBytes : size
+    total.unpackedBytes += Math.max(total.minBlockBytes, type === ZstdBlock.compressed ? blockBytes : size)
     if (total.unpackedBytes > enoughBytes) return bytes.length
   }
   return position + ((descriptor & 4) !== 0 ? 4 : 0)

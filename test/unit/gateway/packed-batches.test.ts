@@ -6,12 +6,12 @@ import { expect } from 'chai'
 import { anyKeys } from '#core/storage/log/key-rules.js'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { errorNameOf } from '#core/base/errors/error-table.js'
-import { batchProblems, codecNames, RecordBatchView } from '#core/storage/log/record-batch.js'
+import { BatchLayout, batchProblems, codecNames, RecordBatchView } from '#core/storage/log/record-batch.js'
 import { readFetchResponse } from '#core/wire/protocol/codecs.generated.js'
 import { ByteReader } from '#core/base/bytes/byte-reader.js'
 import { nodePacker } from '#src/client/platform/node-packers.js'
 import { PackedBatches } from '#core/frontend/compression/packed-batches.js'
-import { passesQuickCheck } from '#core/frontend/compression/quick-check.js'
+import { quicklyChecked } from '#core/frontend/compression/quick-check.js'
 import { codecs as realCodecs } from '#src/broker/gateway/unpackers.js'
 import { eventLoop } from '#src/broker/gateway/event-loop.js'
 import { anonymous, Principal } from '#core/frontend/auth/principal.js'
@@ -100,9 +100,9 @@ describe('the broker', () => {
         fullCheckCount++
         return realCodecs.unpackerOf(codec)
       },
-      quickUnpackerOf: (codec) => (bytes) => {
+      unpackAtOnce(codec, bytes) {
         clockMs += turnMs / 2
-        return realCodecs.quickUnpackerOf!(codec)!(bytes)
+        return realCodecs.unpackAtOnce!(codec, bytes)
       },
     }
     const budget = { usedBytes: 0, maxBytes: MiB }
@@ -132,19 +132,26 @@ describe('the broker', () => {
 
 describe('the quick check of a small batch', () => {
   const limits = { timestampBeforeMaxMs: 1000, timestampAfterMaxMs: 1000 }
-  const passes = (records: object[], rules = {}) => {
-    const batch = new RecordBatchView(batchAround(packs[2]!(recordsOf(records)), { count: records.length, codec: 3 }))
-    const unpack = realCodecs.quickUnpackerOf!(3)!
-    return passesQuickCheck(batch, unpack, { keys: anyKeys, limits, nowMs: baseTimestamp, ...rules })
-  }
+  const packedOf = (records: object[]) =>
+    new RecordBatchView(batchAround(packs[2]!(recordsOf(records)), { count: records.length, codec: 3 }))
+  const check = (batch: RecordBatchView, rules = {}) =>
+    quicklyChecked(batch, realCodecs.unpackAtOnce!, { keys: anyKeys, limits, nowMs: baseTimestamp, ...rules })
+  const passes = (records: object[], rules = {}) => check(packedOf(records), rules) !== undefined
 
-  it('passes only what needs neither a refusal nor a correction', () => {
+  it('corrects the max timestamp, but never the CRC of a damaged batch', () => {
+    const [sound, damaged] = [0, 1].map(() => packedOf([{}, { timestampDelta: 5 }]))
+    damaged.bytes[BatchLayout.baseSequenceAt] ^= 1
+    for (const batch of [sound, damaged]) check(batch)
+    expect([sound.maxTimestamp, sound.validate(), damaged.validate()]).to.deep.equal([baseTimestamp + 5, 'ok', 'crc'])
+  })
+
+  it('passes only what needs no refusal, and little time', () => {
     expect(passes([{}, { timestampDelta: -500 }])).to.equal(true)
     expect(passes([{}], { keys: { ...anyKeys, needsKeys: true } }), 'no key').to.equal(false)
     expect(passes([{}, { timestampDelta: -5000 }]), 'too old').to.equal(false)
     expect(passes([{}], { nowMs: baseTimestamp - 5000 }), 'too new').to.equal(false)
-    expect(passes([{}, { timestampDelta: 5 }]), 'a wrong max timestamp').to.equal(false)
-    expect(passes(Array(30).fill({ value: { text: 'x'.repeat(10_000) } })), 'too large').to.equal(false)
+    expect(passes(Array(50_001).fill({})), 'too many').to.equal(false)
+    expect(passes(Array(110).fill({ value: { text: 'x'.repeat(10_000) } })), 'too large').to.equal(false)
   })
 })
 
