@@ -1,5 +1,5 @@
 /**
- * The loads of `typical` and `breadth` with our client. Each producer and each member of a group has its own connection.
+ * The loads of `typical` and `breadth` with our client. Each producer and each member has its own connection.
  * Runs on: a client process. Touches: a topic that it creates and deletes, /proc.
  */
 import type { CodecName } from '#core/storage/log/record-batch.js'
@@ -177,7 +177,7 @@ class Traffic {
     }
   }
 
-  /** Each producer awaits a record or a transaction at a time. All write the same number, so the numbers have no gap. */
+  /** Each producer awaits a record or a transaction at a time. All write equally many, so no number is missing. */
   private async writeAwaited(endMs: number): Promise<void> {
     const { producers, sentCount: firstNumber } = this
     const { recordsPerTransaction } = this.load

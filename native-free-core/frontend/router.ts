@@ -6,7 +6,7 @@
 import type { BrokerConfig } from '#core/base/config/broker-config.js'
 import { JournalReader } from '#core/storage/journal/journal-reader.js'
 import { type ShardChannel, shardOf } from '#core/threads/mailbox/control.js'
-import { BlockPool } from '#core/base/bytes/block-pool.js'
+import { threadBlocks } from '#core/base/bytes/block-pool.js'
 import type { EventLoop } from './event-loop.js'
 import { FetchService, type FetchShard } from './reads/fetch.js'
 import type { Forwarder } from './forwarding/forwarder.js'
@@ -51,7 +51,7 @@ export interface RouterOptions {
 const longestNameBytes = 300
 
 export class Router {
-  readonly blocks = new BlockPool()
+  readonly blocks = threadBlocks
   /** The gate of this thread. */
   readonly turns: ThreadGate
   readonly fetches: FetchService
@@ -87,7 +87,6 @@ export class Router {
         ...shard,
         budget,
         nowMs,
-        blocks: this.blocks,
         tracer: this.tracer,
         onWaiting: () => this.kick(),
         ...(stages === undefined ? {} : { stages }),

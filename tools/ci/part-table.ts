@@ -132,7 +132,7 @@ export const parts: Readonly<Record<string, Part>> = {
   packages: {
     serial: [
       'npm run raft:check',
-      'node tools/block-codecs/build.mjs --check',
+      'node build/tools/block-codecs/build.js --check',
       'npm run check:packages',
       'npm run release -- --trial',
       'npm run check:executable',

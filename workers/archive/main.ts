@@ -4,6 +4,7 @@
  */
 import { parentPort, workerData } from 'node:worker_threads'
 import type { ArchiveSettings, FromArchiveWorker } from '#core/archive/worker-messages.js'
+import { threadBlocks } from '#core/base/bytes/block-pool.js'
 import { setNativeCopy } from '#core/base/bytes/copy-bytes.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { guardZlib } from '../shared/guard-zlib.js'
@@ -16,6 +17,7 @@ if (parentPort === null) throw new StreamBusError('USAGE', 'the archive runs in 
 guardZlib()
 installNativeCrc32c()
 setNativeCopy(Buffer.prototype)
+threadBlocks.startTimer = setTimeout
 try {
   new ArchiveThread(workerData as ArchiveSettings & Rings, parentPort).start()
 } catch (error) {

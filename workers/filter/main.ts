@@ -3,6 +3,7 @@
  * Runs on: filter worker. Touches: its port; the priority of its thread.
  */
 import { parentPort, workerData } from 'node:worker_threads'
+import { threadBlocks } from '#core/base/bytes/block-pool.js'
 import { setNativeCopy } from '#core/base/bytes/copy-bytes.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { FilterSettings, ToFilter } from '#core/frontend/workers/filter-messages.js'
@@ -22,6 +23,7 @@ setTimeout(lowerThreadPriority, fullSpeedMs)
 guardZlib()
 installNativeCrc32c()
 setNativeCopy(Buffer.prototype)
+threadBlocks.startTimer = setTimeout
 const thread = new FilterThread(workerData as FilterSettings, eventLoop, (message, transfer) =>
   port.postMessage(message, transfer === undefined ? [] : [transfer]),
 )

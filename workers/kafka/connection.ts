@@ -40,6 +40,7 @@ import { WrongBrokerDetector } from './wrong-broker-detector.js'
 const elementBytes = 256
 /** A connection that has to wait is read this far ahead, which also shows whether the client has left. */
 const readAheadBytes = 16 * 1024
+const pooledFromBytes = 512
 const maxUnsentBytes = 64 * 1024
 /** Roughly what it costs to receive a request and to send its response, which happens outside of its step. */
 const transportMs = 0.01
@@ -392,15 +393,19 @@ export class KafkaConnection implements KafkaCaller, Connection {
     this.quota?.started(head, frame.length)
     this.hold((elementCount + 1) * elementBytes + (pending.isProduce ? 0 : 2 * frame.length))
     const call = { version: head.version, clientId, body, caller: this, broker: this.broker, blocks: pending.blocks }
-    this.awaitResponse(pending, this.encode(head, head.api.handle(request, call), startedMs))
+    this.awaitResponse(pending, this.encode(head, head.api.handle(request, call), startedMs, pending.blocks))
   }
 
-  private async encode(head: RequestHead, answer: unknown, startedMs: number): Promise<Uint8Array[]> {
+  private async encode(head: RequestHead, answer: unknown, startedMs: number, blocks: Block[]): Promise<Uint8Array[]> {
     const response: unknown = await answer
     this.broker.router.turns.enter(this.account, 'kafka')
     this.broker.metrics.served(head.api.message.name, performance.now() - startedMs)
     if (response === undefined || this.isClosed) return []
-    return writeResponse(head, this.quota?.withThrottleTime(head, response) ?? response)
+    return writeResponse(head, this.quota?.withThrottleTime(head, response) ?? response, (sizeBytes) => {
+      if (sizeBytes < pooledFromBytes) return Buffer.allocUnsafe(sizeBytes)
+      blocks.push(this.broker.router.blocks.take(sizeBytes))
+      return blocks.at(-1)!.bytes.subarray(0, sizeBytes)
+    })
   }
 
   private awaitResponse(pending: Pending, response: Promise<Uint8Array[]>): void {

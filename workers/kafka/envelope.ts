@@ -48,16 +48,18 @@ export function readRequest(frame: Uint8Array): Envelope {
 
 const writer = new PartsWriter()
 
+/** For `roomFor`, see PartsWriter.finish. */
 export function writeResponse(
   { api: { message }, version, correlationId }: RequestHead,
   response: unknown,
+  roomFor?: (sizeBytes: number) => Uint8Array,
 ): Uint8Array[] {
   writer.begin()
   writer.int32(correlationId)
   // A client reads the answer to ApiVersions before it knows which headers the broker writes.
   if (version >= message.flexibleFrom && message.key !== apiVersionsMessage.key) writer.uvarint(0)
   message.write(writer, version, response)
-  return writer.finish()
+  return writer.finish(roomFor)
 }
 
 /** After SaslHandshake version 0, both sides send frames without a header. */

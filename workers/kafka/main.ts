@@ -3,6 +3,7 @@
  * Runs on: Kafka worker. Touches: its port.
  */
 import { workerData } from 'node:worker_threads'
+import { threadBlocks } from '#core/base/bytes/block-pool.js'
 import { setNativeCopy } from '#core/base/bytes/copy-bytes.js'
 import type { KafkaSettings } from '#core/frontend/workers/kafka-messages.js'
 import { openMainPort } from '../shared/front-end/main-port.js'
@@ -14,5 +15,6 @@ const main = openMainPort()
 guardZlib()
 installNativeCrc32c()
 setNativeCopy(Buffer.prototype)
+threadBlocks.startTimer = setTimeout
 // KafkaProxy passed these settings.
 void new KafkaThread(workerData as KafkaSettings, main).start()

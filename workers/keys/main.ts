@@ -3,6 +3,7 @@
  * Runs on: keys worker. Touches: its port.
  */
 import { parentPort, workerData } from 'node:worker_threads'
+import { threadBlocks } from '#core/base/bytes/block-pool.js'
 import { setNativeCopy } from '#core/base/bytes/copy-bytes.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { FrontEndMetrics } from '#core/frontend/figures/front-end-metrics.js'
@@ -23,6 +24,7 @@ const metrics = new FrontEndMetrics(settings.metrics, 'frontEnd')
 guardZlib()
 installNativeCrc32c()
 setNativeCopy(Buffer.prototype)
+threadBlocks.startTimer = setTimeout
 const thread = new KeysThread({
   logs: new ShardLogs(settings, eventLoop, metrics),
   disk: createDisk(),

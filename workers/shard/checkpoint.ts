@@ -46,6 +46,11 @@ export class Checkpoint {
     return this.startOffset >= 0 ? this.partition.isAgreed(this.endOffset) : this.isDue
   }
 
+  /** True if one is due or in progress. */
+  get isPending(): boolean {
+    return this.startOffset >= 0 || this.isDue
+  }
+
   private get isDue(): boolean {
     return this.grownBytes > Math.max(minGrowthBytes, 2 * this.liveBytes)
   }

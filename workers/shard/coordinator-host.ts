@@ -104,14 +104,15 @@ export class CoordinatorHost implements Completion {
     this.partition = options.partition
   }
 
-  /** Call it before each turn's requests. */
-  followLeader(): void {
+  /** Call it before each turn's requests. Returns whether the lead has changed. */
+  followLeader(): boolean {
     const { servingEpoch } = this.partition
-    if (servingEpoch === this.epoch) return
+    if (servingEpoch === this.epoch) return false
     this.epoch = servingEpoch
     this.refusal = undefined
     this.unlead()
     if (servingEpoch >= 0) this.lead()
+    return true
   }
 
   /** Call it when this broker becomes the partition's leader and has all of its log. */
@@ -322,6 +323,13 @@ export class CoordinatorHost implements Completion {
     return this.isServing && (this.waiting.length > 0 || this.checkpoint?.hasWork === true)
   }
 
+  /** After `flush`: true if only a request, a change of topics or of the lead, or its deadline can give it work. */
+  get mayRest(): boolean {
+    if (this.machine === undefined) return true
+    const isDone = this.isServing && this.waiting.length === 0 && this.checkpoint?.isPending !== true
+    return isDone && this.nextDeadlineMs > this.options.clock.steadyMs
+  }
+
   /** Measured on the coordinators' clock. */
   get nextDeadlineMs(): number {
     return this.isServing && this.machine !== undefined ? this.machine.nextDeadlineMs : Number.POSITIVE_INFINITY
@@ -333,7 +341,7 @@ export class CoordinatorHost implements Completion {
   flush(): void {
     const { partition, builder, held } = this
     if (builder.isEmpty && held.replies.length === 0 && held.events.length === 0) return
-    if (partition.servingEpoch !== this.epoch) return this.followLeader()
+    if (partition.servingEpoch !== this.epoch) return void this.followLeader()
     const callId = this.nextCompletion
     if (builder.isEmpty) {
       const { logEndOffset } = partition

@@ -71,6 +71,9 @@ export class Coordinators {
   private readonly makers: MachineMakers
   private readonly log: (level: 'info' | 'error', message: string) => void
   private readonly hosts = new Map<number, CoordinatorHost>()
+  /** The other hosts have nothing to do before `restUntilMs`, unless they get a request or a new leader. */
+  private readonly active = new Set<CoordinatorHost>()
+  private restUntilMs = Number.POSITIVE_INFINITY
   private readonly clock = new AwakeClock()
   private readonly notes = new NoteLog((line) => this.log('info', line))
   private image: MetadataImage | undefined
@@ -110,10 +113,14 @@ export class Coordinators {
     })
     this.hosts.set(partition.identity.partitionId, host)
     host.followLeader()
+    this.active.add(host)
   }
 
   closed(partition: Partition): void {
-    this.hosts.get(partition.identity.partitionId)?.unlead()
+    const host = this.hostOf(partition.identity.partitionId)
+    if (host === undefined) return
+    host.unlead()
+    this.active.delete(host)
     this.hosts.delete(partition.identity.partitionId)
   }
 
@@ -141,6 +148,7 @@ export class Coordinators {
 
   topicsChanged(): void {
     for (const host of this.hosts.values()) host.topicsChanged()
+    this.wakeAll()
   }
 
   // ---- requests
@@ -148,7 +156,10 @@ export class Coordinators {
   /** Returns false if the request must wait for journal space. */
   take(partitionId: number, request: HostRequest): boolean {
     const host = this.hostOf(partitionId)
-    if (host !== undefined) return host.take(request)
+    if (host !== undefined) {
+      this.active.add(host)
+      return host.take(request)
+    }
     const { failure } = this.shard.gate
     const { code, message } =
       failure === undefined
@@ -163,23 +174,32 @@ export class Coordinators {
   /** Sets the time of a turn. Call it before the turn's requests. */
   begin(nowMs: number, steadyMs: number): void {
     this.clock.turn(nowMs, steadyMs)
-    for (const host of this.hosts.values()) host.followLeader()
+    if (this.clock.steadyMs >= this.restUntilMs) this.wakeAll()
+    for (const host of this.hosts.values()) if (host.followLeader()) this.active.add(host)
+  }
+
+  private wakeAll(): void {
+    this.restUntilMs = Number.POSITIVE_INFINITY
+    for (const host of this.hosts.values()) this.active.add(host)
   }
 
   /** Call it after the requests and before the commit. `isCaughtUp` means that all pending requests were served. */
   beforeCommit(isCaughtUp: boolean): void {
     this.isCaughtUp = isCaughtUp
     this.busiest()?.work()
-    for (const host of this.hosts.values()) {
+    for (const host of this.active) {
       if (isCaughtUp) host.tick(this.trustedMs)
       host.flush()
+      if (!host.mayRest) continue
+      this.active.delete(host)
+      this.restUntilMs = Math.min(this.restUntilMs, host.nextDeadlineMs)
     }
   }
 
   /** Only one host works per turn, so that other records don't wait long. A host with waiting requests goes first. */
   private busiest(): CoordinatorHost | undefined {
     let busy: CoordinatorHost | undefined
-    for (const host of this.hosts.values()) {
+    for (const host of this.active) {
       if (host.hasWaiting) return host
       if (host.hasWork) busy ??= host
     }
@@ -188,15 +208,15 @@ export class Coordinators {
 
   /** True if there is work to do right away, even without a request. */
   get hasWork(): boolean {
-    for (const host of this.hosts.values()) if (host.hasWork) return true
+    for (const host of this.active) if (host.hasWork) return true
     return false
   }
 
   /** Measured on the clock that the shard sleeps by. */
   get nextDeadlineMs(): number {
-    let nextMs = Number.POSITIVE_INFINITY
-    if (!this.isCaughtUp) return nextMs
-    for (const host of this.hosts.values()) nextMs = Math.min(nextMs, host.nextDeadlineMs)
+    if (!this.isCaughtUp) return Number.POSITIVE_INFINITY
+    let nextMs = this.restUntilMs
+    for (const host of this.active) nextMs = Math.min(nextMs, host.nextDeadlineMs)
     return this.clock.wakeMs(nextMs)
   }
 

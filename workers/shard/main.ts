@@ -6,6 +6,7 @@
  * All imports are static, because the bundler turns the constants of a lazy module and its imports into variables.
  */
 import { parentPort, workerData } from 'node:worker_threads'
+import { threadBlocks } from '#core/base/bytes/block-pool.js'
 import { setNativeCopy } from '#core/base/bytes/copy-bytes.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { FromShard, ShardSettings, ToShard } from '#core/threads/mailbox/control.js'
@@ -50,6 +51,7 @@ try {
   Object.defineProperties(globalThis, { performance: { value: performance }, Buffer: { value: Buffer } })
   installNativeCrc32c()
   setNativeCopy(Buffer.prototype)
+  threadBlocks.startTimer = setTimeout
   const { peerRings } = settings
   const logError = (message: string): void => port.say({ kind: 'log', level: 'error', message })
   const replication = peerRings && replicationOver(peerRings, settings, logError)

@@ -5,8 +5,9 @@
  *   idle -> writing (slices of a round, one a turn of the shard's loop) -> syncing (files and folders)
  *        -> publishing (the recovery point) -> head advances -> idle
  *
- * A round settles all entries below the commit boundary where it began, up to settleBytesInFlight. A round with very
- * many logs runs in parts, returning from syncing to writing, so that few files are open and no turn is long.
+ * A round settles all entries below the commit boundary where it began, up to settleBytesInFlight or 1 MiB for each
+ * log. A round with very many logs runs in parts, returning from syncing to writing, so that few files are open and no
+ * turn is long.
  */
 import { assert } from '#core/base/errors/assert.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
@@ -44,6 +45,8 @@ const snapshotWork = 64
  * records.
  */
 const boundedPartitions = 2048
+/** A round may have this much for each of its logs. Each costs a sync, however little it gets. */
+const roundBytesPerLog = 1 << 20
 /** One part of a round syncs at most this many logs. Handing over their work takes about 20 ms. */
 const logsPerPart = 1024
 /** How many finished syncs are processed in one turn. Each may rename a file. */
@@ -183,12 +186,13 @@ export class Settler {
    */
   private gather(endPosition: number): void {
     const { journal, bytesInFlight } = this.options
-    const roundBytes = this.isUnderPressure ? journal.capacityBytes : bytesInFlight
-    const wanted = Math.max(journal.nextBoundaryPosition, Math.min(endPosition, journal.positionAfterHead(roundBytes)))
-    this.target = this.beforeUnagreed(Math.min(journal.committedPosition, wanted))
     for (const partition of this.options.partitions.values()) {
       if (!partition.isSettled) this.queue.push(partition)
     }
+    const calmBytes = Math.max(bytesInFlight, this.queue.length * roundBytesPerLog)
+    const roundBytes = this.isUnderPressure ? journal.capacityBytes : Math.min(journal.capacityBytes, calmBytes)
+    const wanted = Math.max(journal.nextBoundaryPosition, Math.min(endPosition, journal.positionAfterHead(roundBytes)))
+    this.target = this.beforeUnagreed(Math.min(journal.committedPosition, wanted))
   }
 
   /**

@@ -4,7 +4,7 @@
  *
  * Invariant: all waiting requests for a partition are in one line, in their order, even if it moves to another set.
  */
-import { type Block, BlockPool } from '#core/base/bytes/block-pool.js'
+import { type Block, threadBlocks } from '#core/base/bytes/block-pool.js'
 import { copyBytes } from '#core/base/bytes/copy-bytes.js'
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import type { RingConsumer } from '#core/threads/ring/ring.js'
@@ -21,7 +21,6 @@ interface WaitingFrame extends RequestFrame {
 const overheadBytes = 512
 const pooledFromBytes = 16 * 1024
 /** All front ends share it, because every shard can be one. */
-const blocks = new BlockPool()
 
 export class WriteLines {
   /** By what they wait for: a set, or a partition that is held. */
@@ -43,7 +42,7 @@ export class WriteLines {
   add(cause: object, partitionId: number, frame: RequestFrame): boolean {
     if (this.sizeBytes >= fixedLimits.linedUpBytes) return false
     const { type, bodyPosition, bodyBytes } = frame
-    const block = bodyBytes >= pooledFromBytes ? blocks.take(bodyBytes) : undefined
+    const block = bodyBytes >= pooledFromBytes ? threadBlocks.take(bodyBytes) : undefined
     const bytes = block?.bytes ?? new Uint8Array(bodyBytes)
     copyBytes(frame.bytes.subarray(bodyPosition, bodyPosition + bodyBytes), bytes, 0)
     const view = new DataView(bytes.buffer)
@@ -81,7 +80,7 @@ export class WriteLines {
 
   private forget({ partitionId, block, bodyBytes }: WaitingFrame): void {
     if (--this.partitions.get(partitionId)!.count === 0) this.partitions.delete(partitionId)
-    if (block !== undefined) blocks.release(block)
+    if (block !== undefined) threadBlocks.release(block)
     this.sizeBytes -= bodyBytes + overheadBytes
   }
 }

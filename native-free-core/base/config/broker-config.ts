@@ -184,7 +184,8 @@ export const brokerConfigTable = {
   settleStartPercent: integerRow(25, 1, 90, 'percent',
     'How full a journal gets before its records move to segments.'),
   settleBytesInFlight: integerRow(8 * MiB, MiB, GiB, 'bytes',
-    'How many bytes a shard moves to segments before it waits until they are synced.'),
+    'How many bytes a shard moves to segments before it waits until they are synced. It takes at least 1 MiB ' +
+    'for each busy partition.'),
   syncWholeFileSystem: booleanRow(true,
     'Sync many files at once with syncfs, on Linux with ext4, XFS or Btrfs. This also writes the pending data of '
     + 'other programs on the same file system.'),

@@ -6,7 +6,7 @@
  * A shard doesn't do this: its other partitions would wait, and native codecs free their memory only when an event
  * loop turns. A connection's batches keep their order, so those behind a compressed batch wait for it.
  */
-import { type Block, BlockPool, snugSizeFor } from '#core/base/bytes/block-pool.js'
+import { type Block, snugSizeFor, threadBlocks } from '#core/base/bytes/block-pool.js'
 import { copyBytes } from '#core/base/bytes/copy-bytes.js'
 import { defaultMaxDecompressedBytes } from '#core/base/config/buffer-sizes.js'
 import type { ThreadGate } from '../fair/thread-gate.js'
@@ -103,8 +103,7 @@ interface SenderQueue {
 const recordsPerTurn = 50_000
 const headersPerTurn = 10_000
 /** New memory for the copies of waiting batches causes full garbage collections. */
-const pool = new BlockPool()
-const pooledFromBytes = 4096
+const pooledFromBytes = 1024
 
 export class PackedBatches {
   private readonly queues = new Map<BatchOwner, SenderQueue>()
@@ -196,7 +195,7 @@ export class PackedBatches {
     queue.sizeBytes += cost
     addTo(this.bytesByAccount, queue.account, cost)
     this.queues.set(owner, queue)
-    const block = length >= pooledFromBytes ? pool.take(length, snugSizeFor(length)) : undefined
+    const block = length >= pooledFromBytes ? threadBlocks.take(length, snugSizeFor(length)) : undefined
     const own = block?.bytes.subarray(0, length) ?? new Uint8Array(length)
     copyBytes(bytes.subarray(start, start + length), own, 0)
     const batch: WaitingBatch = {
@@ -266,7 +265,7 @@ export class PackedBatches {
       queue.sizeBytes -= cost
       addTo(this.bytesByAccount, queue.account, -cost)
       this.handOver(owner, batch)
-      if (batch.block !== undefined) pool.release(batch.block)
+      if (batch.block !== undefined) threadBlocks.release(batch.block)
     }
     if (queue.batches.length === 0) this.queues.delete(owner)
     this.flushShards()

@@ -1,5 +1,5 @@
 /**
- * The codecs as a front end uses them: on the spot into one reused buffer, or on the threads of libuv for large batches.
+ * The codecs as a front end uses them: on the spot into one reused buffer, or on libuv's threads for large batches.
  * Runs on: front-end threads. Touches: the module loader that it is given, once a package.
  */
 import { codecLoader } from '#core/storage/log/codec-table.js'

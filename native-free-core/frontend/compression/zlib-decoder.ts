@@ -27,8 +27,8 @@ export class ZlibDecoder {
   }
 
   /**
-   * Writes with the flush `step` until the input is used up, and ends with `finish`. Returns the size in `output`, or -1
-   * if the bytes are damaged, fill the output, or need more than `maxSteps`.
+   * Writes with the flush `step` until the input is used up, and ends with `finish`. Returns the size in `output`, or
+   * -1 if the bytes are damaged, fill the output, or need more than `maxSteps`.
    */
   unpack(packed: Uint8Array, output: Uint8Array, step: number, finish: number, maxSteps: number): number {
     const { _handle: handle, _writeState: unused } = this.stream

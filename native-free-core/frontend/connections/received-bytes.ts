@@ -3,11 +3,10 @@
  * and only the rest of a read is copied. Memory grows with what has arrived, unless the caller asks for room.
  * Runs on: front-end threads. Touches: the chunks that it is given, a pool of its thread.
  */
-import { type Block, BlockPool } from '#core/base/bytes/block-pool.js'
+import { type Block, threadBlocks } from '#core/base/bytes/block-pool.js'
 
 /** A smaller rest would waste most of the smallest block. */
-const pooledFromBytes = 4096
-const pool = new BlockPool()
+const pooledFromBytes = 512
 const nothing = new Uint8Array(0)
 
 export class ReceivedBytes {
@@ -53,14 +52,14 @@ export class ReceivedBytes {
   }
 
   private move(neededBytes: number): void {
-    const block = neededBytes < pooledFromBytes ? undefined : pool.take(neededBytes)
+    const block = neededBytes < pooledFromBytes ? undefined : threadBlocks.take(neededBytes)
     const bytes = block?.bytes ?? new Uint8Array(2 * neededBytes)
     bytes.set(this.bytes.subarray(this.start, this.end))
     this.replace(bytes, this.sizeBytes, block, false)
   }
 
   private replace(bytes: Uint8Array, end: number, block: Block | undefined, isBorrowed: boolean): void {
-    if (this.block !== undefined) pool.release(this.block)
+    if (this.block !== undefined) threadBlocks.release(this.block)
     this.block = block
     this.bytes = bytes
     this.start = 0

@@ -8,7 +8,7 @@
  * Requests that don't fit the rings or the window wait at a gate, bounded by maxInFlightBytes. Only those of one
  * sender keep their order. An account's reads have a lane of their own, so a cancel never overtakes its fetch.
  */
-import { type Block, BlockPool, snugSizeFor } from '#core/base/bytes/block-pool.js'
+import { type Block, snugSizeFor, threadBlocks } from '#core/base/bytes/block-pool.js'
 import { copyBytes } from '#core/base/bytes/copy-bytes.js'
 import { assert } from '#core/base/errors/assert.js'
 import { readRefusal, refusalBytesFor } from '#core/threads/mailbox/refusal-bitmap.js'
@@ -50,8 +50,6 @@ export interface ShardProxyOptions {
   readonly nowMs: () => number
   /** If absent, no request is timed. */
   readonly stages?: ProduceStages
-  /** The thread's pool, for batches that wait. */
-  readonly blocks?: BlockPool
   readonly tracer?: StoreTracer | undefined
   /** Called when a request has to wait. Call `pumpWaiting` regularly from then on. */
   readonly onWaiting?: () => void
@@ -72,8 +70,8 @@ const onlyRecord = [0]
 /** Requests without an answer carry this id. */
 const noSlot = 0xffff_ffff
 const headBytes = 8
-/** New memory for each large waiting batch causes full garbage collections, which cost a quarter of the rate. */
-const pooledFromBytes = 16 * 1024
+/** New memory for each waiting batch causes full garbage collections, which cost a quarter of the rate. */
+const pooledFromBytes = 1024
 /** The clock is checked after this many small replies. */
 const repliesPerLook = 32
 
@@ -122,7 +120,6 @@ export class ShardProxy {
   }
   private readonly stages: ProduceStages | undefined
   private readonly nowMs: () => number
-  private readonly blocks: BlockPool
   private readonly tracer: StoreTracer | undefined
 
   constructor(options: ShardProxyOptions) {
@@ -136,7 +133,6 @@ export class ShardProxy {
     this.onWaiting = options.onWaiting
     this.gate = new OrderedGate('ring', windowMs, options.nowMs)
     this.window = new RingWindow(this.requests, (account, costMs) => this.gate.charge(account, costMs))
-    this.blocks = options.blocks ?? new BlockPool()
     this.largestBody = largestBodyBytes(this.requests.bytes.length)
     const replyCapacity = this.replies.bytes.length
     this.reserveLimit = replyCapacity - ringFrameBytes(fetchReplyReserveBytes)
@@ -205,7 +201,7 @@ export class ShardProxy {
       this.reserves[slot] = reserve
     }
     if (at < 0) {
-      const block = bodyBytes >= pooledFromBytes ? this.blocks.take(bodyBytes, snugSizeFor(bodyBytes)) : undefined
+      const block = bodyBytes >= pooledFromBytes ? threadBlocks.take(bodyBytes, snugSizeFor(bodyBytes)) : undefined
       const body = block?.bytes.subarray(0, bodyBytes) ?? new Uint8Array(bodyBytes)
       writeProduce(body, new DataView(body.buffer), 0, slot, enteredMs, batch)
       this.wait(sender, RequestType.produce, slot, body, block)
@@ -320,7 +316,7 @@ export class ShardProxy {
       copyBytes(body, this.requests.bytes, at)
       this.budget.usedBytes -= this.gate.take().sizeBytes
       this.enter(account, type, body.length, slot)
-      if (block !== undefined) this.blocks.release(block)
+      if (block !== undefined) threadBlocks.release(block)
     }
   }
 

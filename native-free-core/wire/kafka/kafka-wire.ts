@@ -194,7 +194,7 @@ function notNull<Value>(value: Value | null): Value {
 }
 
 export class KafkaWriter {
-  private buffer: Uint8Array<ArrayBuffer>
+  protected buffer: Uint8Array<ArrayBuffer>
   private view: DataView
   private tagCount = 0
   /** Bytes written. */

@@ -23,13 +23,14 @@ export class PartsWriter extends KafkaWriter {
     this.uncopied = []
   }
 
-  finish(): Uint8Array[] {
+  /** `roomFor` returns the memory that takes all but the large fields. */
+  finish(roomFor = (sizeBytes: number): Uint8Array => new Uint8Array(sizeBytes)): Uint8Array[] {
     const end = this.at
     const uncopied = this.uncopied.splice(0)
     this.at = 0
     this.int32(uncopied.reduce((sum, { bytes }) => sum + bytes.length, end - 4))
-    this.at = end
-    const own = this.take()
+    const own = roomFor(end)
+    own.set(this.buffer.subarray(0, end))
     if (uncopied.length === 0) return [own]
     const parts = uncopied.flatMap(({ at, bytes }, index) => [own.subarray(uncopied[index - 1]?.at ?? 0, at), bytes])
     return [...parts, own.subarray(uncopied.at(-1)!.at)]

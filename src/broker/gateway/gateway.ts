@@ -3,6 +3,7 @@
  * Runs on: main. Touches: sockets, rings, journals' memory (reads). Never: the disk.
  */
 import { resolve } from 'node:path'
+import { threadBlocks } from '#core/base/bytes/block-pool.js'
 import { setNativeCopy } from '#core/base/bytes/copy-bytes.js'
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import type { BrokerConfig } from '#core/base/config/broker-config.js'
@@ -142,6 +143,7 @@ export class Gateway {
 
   private constructor(options: GatewayOptions) {
     setNativeCopy(Buffer.prototype)
+    threadBlocks.startTimer = setTimeout
     const { config } = options
     const memory = createMetricsMemory('main')
     this.metrics = new FrontEndMetrics(memory, 'main')

@@ -3,7 +3,8 @@
  * a flood stays in its sender's TCP buffers.
  * Runs on: main. Touches: its socket's flow control.
  */
-import { copyOfBytes } from '#core/base/bytes/copy-bytes.js'
+import { type Block, snugSizeFor, threadBlocks } from '#core/base/bytes/block-pool.js'
+import { copyBytes } from '#core/base/bytes/copy-bytes.js'
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { Account } from '#core/frontend/fair/account.js'
@@ -15,7 +16,7 @@ export interface InboxOwner {
   readonly isAuthenticated: boolean
   readonly isClosed: boolean
   readonly isRejected: boolean
-  /** Processes a frame, or its first messages, and returns the bytes consumed. */
+  /** Processes a frame, or its first messages, and returns the bytes consumed. It must not keep them. */
   takeFrame(bytes: Uint8Array, isBinary: boolean): number
   /** Returns the size of the frame's first message if that is a binary Produce, or 0. */
   leadingProduceBytes(bytes: Uint8Array): number
@@ -30,12 +31,15 @@ interface InboxContext {
 
 interface Frame {
   bytes: Uint8Array
+  /** Has the bytes, if they are from the pool. */
+  readonly block: Block | undefined
   readonly isBinary: boolean
   next: Frame | undefined
 }
 
 /** The heap that each waiting frame takes. */
 const frameOverheadBytes = 256
+const pooledFromBytes = 1024
 const pauseBytes = 32 * 1024
 /** From this size on, keeping a batch for later costs as much as passing it to its shard. */
 const bulkBytes = 8 * 1024
@@ -158,7 +162,15 @@ export class SessionInbox {
     if (this.socket.pause === undefined && sizeBytes > maxBytes)
       return this.refuse(`${sizeBytes} bytes of requests wait for their turn; at most ${maxBytes} may`)
     if (this.count >= fixedLimits.waitingFrames) return this.refuse(`${this.count} frames wait for their turn`)
-    const frame = { bytes: copyOfBytes(bytes), isBinary, next: undefined }
+    const { length } = bytes
+    const block = length >= pooledFromBytes ? threadBlocks.take(length, snugSizeFor(length)) : undefined
+    const frame = {
+      bytes: block?.bytes.subarray(0, length) ?? new Uint8Array(length),
+      block,
+      isBinary,
+      next: undefined,
+    }
+    copyBytes(bytes, frame.bytes, 0)
     if (this.last === undefined) this.first = frame
     else this.last.next = frame
     this.last = frame
@@ -212,6 +224,7 @@ export class SessionInbox {
     this.sizeBytes -= sizeBytes
     if (sizeBytes < frame.bytes.length) return void (frame.bytes = frame.bytes.subarray(sizeBytes))
     this.first = frame.next
+    if (frame.block !== undefined) threadBlocks.release(frame.block)
     if (--this.count === 0) this.last = undefined
   }
 }

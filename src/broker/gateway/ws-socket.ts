@@ -5,21 +5,24 @@
 import type { Socket as NetSocket } from 'node:net'
 import type { RawData, WebSocket } from 'ws'
 import { readIntoSharedBuffer } from '#core/frontend/connections/socket-reads.js'
-import { BlockPool } from '#core/base/bytes/block-pool.js'
+import { threadBlocks } from '#core/base/bytes/block-pool.js'
 import { copyBytes } from '#core/base/bytes/copy-bytes.js'
+import { writeInt64 } from '#core/base/bytes/int64.js'
 import { loadMasking } from '#src/client/platform/node-masking.js'
 import type { Acceptance, Socket, SocketHandler, TransportOptions } from './transport.js'
 import { WsFrameReader } from './ws-frame-reader.js'
 
 type Limits = Pick<TransportOptions, 'maxPayloadBytes' | 'maxUnprovenBytes'>
 
-const pooledFromBytes = 8192
+const pooledFromBytes = 512
 /** A block may be twice as large as its frame, so a reader that is further behind gets exact copies. */
 const maxPooledBytes = 4 << 20
-const blocks = new BlockPool()
+/** The first two bytes of a whole binary frame whose length follows in two bytes, or in eight (RFC 6455). */
+const [binaryHead, longBinaryHead] = [0x827e, 0x827f]
 
 export class WsSocket implements Socket {
   private readonly ws: WebSocket
+  private readonly raw: NetSocket
   private readonly limits: Limits
   private readonly onTrust: () => void
   /** Undefined if ws reads all frames, as it does without the optional package bufferutil. */
@@ -35,6 +38,7 @@ export class WsSocket implements Socket {
 
   constructor(ws: WebSocket, raw: NetSocket, limits: Limits, onTrust: () => void) {
     this.ws = ws
+    this.raw = raw
     this.limits = limits
     this.onTrust = onTrust
     this.unprovenBytes = limits.maxUnprovenBytes
@@ -106,7 +110,7 @@ export class WsSocket implements Socket {
 
   open(acceptance: Acceptance): void {
     const handler = acceptance.open(this)
-    if (this.isOpen && this.ws.readyState === this.ws.OPEN) this.handler = handler
+    if (this.isWritable) this.handler = handler
     else handler.onClose()
   }
 
@@ -125,27 +129,47 @@ export class WsSocket implements Socket {
     this.ws.terminate()
   }
 
-  /** ws keeps the buffer until the system has taken it, so this copies the bytes to let the caller reuse them. */
+  /**
+   * The socket keeps its buffer until the system has taken it, so this copies the bytes to let the caller reuse them.
+   * ws would write the header apart, and TLS would then copy both once more.
+   */
   send(bytes: Uint8Array): boolean {
-    if (bytes.length < pooledFromBytes || this.pendingBytes > maxPooledBytes) return this.put(Buffer.from(bytes), true)
-    const block = blocks.take(bytes.length)
-    copyBytes(bytes, block.bytes, 0)
-    return this.put(Buffer.from(block.bytes.buffer, 0, bytes.length), true, () => blocks.release(block))
+    const { length } = bytes
+    if (length < pooledFromBytes || this.pendingBytes > maxPooledBytes) return this.put(Buffer.from(bytes), true)
+    if (!this.isWritable) return false
+    const block = threadBlocks.take(length)
+    const { view, start } = block
+    const at = start - (length > 0xffff ? 10 : 4)
+    view.setUint16(at, length > 0xffff ? longBinaryHead : binaryHead)
+    if (length > 0xffff) writeInt64(view, at + 2, length)
+    else view.setUint16(at + 2, length)
+    copyBytes(bytes, block.bytes, start)
+    this.pendingBytes += length
+    this.raw.write(Buffer.from(block.bytes.buffer, at, block.end - at), (error) => {
+      if (!error) threadBlocks.release(block)
+      this.sent(length)
+    })
+    return true
   }
 
   sendText(text: string): boolean {
     return this.put(Buffer.from(text), false)
   }
 
-  private put(data: Buffer, isBinary: boolean, onSent?: () => void): boolean {
-    if (!this.isOpen || this.ws.readyState !== this.ws.OPEN) return false
+  private get isWritable(): boolean {
+    return this.isOpen && this.ws.readyState === this.ws.OPEN
+  }
+
+  private put(data: Buffer, isBinary: boolean): boolean {
+    if (!this.isWritable) return false
     this.pendingBytes += data.length
-    this.ws.send(data, { binary: isBinary }, (error) => {
-      this.pendingBytes -= data.length
-      if (!error) onSent?.()
-      this.handler?.onDrain()
-    })
+    this.ws.send(data, { binary: isBinary }, () => this.sent(data.length))
     return true
+  }
+
+  private sent(sizeBytes: number): void {
+    this.pendingBytes -= sizeBytes
+    this.handler?.onDrain()
   }
 
   bufferedBytes(): number {

@@ -10,4 +10,6 @@ export function tuneYoungGeneration(): void {
   setFlagsFromString('--no-parallel-scavenge')
   // After a few idle seconds V8 shrinks the space to 1 MiB, and a shard has too few survivors to make it grow soon.
   setFlagsFromString('--min-semi-space-size=4')
+  // New buffers count against the old generation. In a small one, every 10 MiB start a full collection.
+  setFlagsFromString('--initial-old-space-size=64')
 }

@@ -4,7 +4,7 @@
  * Runs on: main thread of clients. Touches: the socket, a pool of its thread.
  */
 import type { Socket } from 'node:net'
-import { BlockPool } from '#core/base/bytes/block-pool.js'
+import { threadBlocks } from '#core/base/bytes/block-pool.js'
 import type { Masking } from './node-masking.js'
 
 /** From this size on, a frame's length takes eight bytes. */
@@ -14,7 +14,7 @@ const maskedAndLong = 0x80 | 127
 const lengthAt = 2
 const maskAt = 10
 const headerBytes = 14
-const blocks = new BlockPool()
+threadBlocks.startTimer = setTimeout
 
 export function writeLargeFrame(
   socket: Socket,
@@ -23,7 +23,7 @@ export function writeLargeFrame(
   fillMask: (mask: Uint8Array) => void,
   sent: ((error: Error | undefined) => void) | undefined,
 ): void {
-  const block = blocks.take(payload.length)
+  const block = threadBlocks.take(payload.length)
   const { bytes, view, start, end } = block
   const at = start - headerBytes
   bytes[at] = wholeBinary
@@ -33,7 +33,7 @@ export function writeLargeFrame(
   fillMask(mask)
   masking.mask(payload, mask, bytes, start, payload.length)
   socket.write(bytes.subarray(at, end), (error) => {
-    if (!error) blocks.release(block)
+    if (!error) threadBlocks.release(block)
     sent?.(error ?? undefined)
   })
 }

@@ -97,7 +97,16 @@ describe('the lane', () => {
     expect(exitOf(requestFrame('Produce', request))).to.equal('admission')
   })
 
-  it('leaves large requests, transactional batches and batches that name their offsets', () => {
+  it('takes a transaction only with the admitted id, and keeps it from shards', () => {
+    const frameOf = (transactionalId: string) =>
+      requestFrame('Produce', { ...produceRequest('a', batchOf(['x']).fill(0x10, 22, 23)), transactionalId }, byName)
+    const admitting = Object.assign(Object.create(verdicts), { transactionalId: Buffer.from('ours') })
+    const exits = ['other', 'our', 'ours'].map((id) => lane.scan(frameOf(id), 4, frameOf(id).length, admitting))
+    expect([...exits, lane.needsListener]).to.deep.equal(['transaction', 'transaction', undefined, true])
+    expect(exitOf(frameOf('ours'))).to.equal('transaction')
+  })
+
+  it('leaves large requests, transactional batches without an id, and batches that name their offsets', () => {
     const copied = Buffer.from(batchOf(['x']))
     copied.writeInt32BE(-0x434f_5059, 12)
     const batches = [batchOf(['x'.repeat(1 << 20)]), batchOf(['x']).fill(0x10, 22, 23), copied]

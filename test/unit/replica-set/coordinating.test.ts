@@ -52,6 +52,7 @@ describe('a coordinator in a set', () => {
     const { coordinators } = leader.run!.shards[0]!.shard
     for (const broker of followers) broker.frozenUntilMs = forEver
     coordinators.hostOf(partitionId)!['checkpoint']!.grew(2 << 20)
+    coordinators['wakeAll']()
     three.judge.ledgerOf(partitionId).mayStartAt = 1
     three.wait(100)
     expect(coordinators.hasWork).to.equal(false)

@@ -6,7 +6,6 @@
 import type { Block } from '#core/base/bytes/block-pool.js'
 import { recordCountOf } from '#core/storage/log/record-batch.js'
 import type { FetchSink } from '#core/frontend/reads/fetch.js'
-import { uncopiedBytes } from '#core/wire/kafka/parts-writer.js'
 import type { AbortedRange } from '#core/storage/transactions/aborted.js'
 import type { ListenerCall } from '../api.js'
 import { abortedIn, dropEmptyBatches, endOffsetOf } from './served-batches.js'
@@ -161,18 +160,16 @@ export class FetchReader {
     if (this.prefetch !== undefined) this.prefetch.keep(wanted, block, aborted)
     else {
       this.answer(wanted, block, aborted)
-      if (sizeBytes >= uncopiedBytes) this.call.blocks.push(block)
-      else this.call.broker.router.blocks.release(block)
+      this.call.blocks.push(block)
     }
     return sizeBytes
   }
 
-  /** Small records are copied, so that they don't hold a whole block. */
   private answer(wanted: FetchPartitionState, batches: Block, aborted: readonly AbortedRange[]): void {
     const { answer } = wanted
     if (!wanted.readsUncommitted) answer.abortedTransactions = abortedIn(batches, aborted)
     const records = batches.bytes.subarray(batches.start, batches.end)
-    answer.records = records.length >= uncopiedBytes ? records : Buffer.from(records)
+    answer.records = records
     wanted.recordCount = recordCountOf(batches)
     wanted.nextOffset = endOffsetOf(batches)
     if (wanted.recordCount > 0) this.hasRecords = true

@@ -5,12 +5,10 @@
 import type { Block } from '#core/base/bytes/block-pool.js'
 import { batchLastOffset, batchRecordCount, batchSizeBytes } from '#core/storage/log/record-batch.js'
 import type { AbortedRange } from '#core/storage/transactions/aborted.js'
-import { uncopiedBytes } from '#core/wire/kafka/parts-writer.js'
 import type { FetchPartitionState } from './fetch-partition.js'
 
 export class PrefetchedBatches {
-  /** Undefined if the batches were copied, because they are too small to hold a block of the pool. */
-  readonly pooled: Block | undefined
+  readonly block: Block
   readonly sizeBytes: number
   readonly aborted: readonly AbortedRange[]
   /** Where the log ended for this reader at the time of the read. */
@@ -20,7 +18,6 @@ export class PrefetchedBatches {
   /** What the last part keeps in memory beside itself, until it is sent. */
   pinnedBytes = 0
   usedMs = performance.now()
-  private readonly block: Block
   private readonly readsUncommitted: boolean
   private offset: number
   private position: number
@@ -28,8 +25,7 @@ export class PrefetchedBatches {
   /** Only the block's last batch may be empty. */
   constructor(read: FetchPartitionState, block: Block, aborted: readonly AbortedRange[]) {
     this.sizeBytes = block.end - block.start
-    this.pooled = this.sizeBytes >= uncopiedBytes ? block : undefined
-    this.block = this.pooled ?? copyOf(block)
+    this.block = block
     this.aborted = aborted
     this.endOffset = read.endOffset
     this.readsUncommitted = read.readsUncommitted
@@ -68,9 +64,4 @@ export class PrefetchedBatches {
     this.usedMs = performance.now()
     return { bytes, view, start, end }
   }
-}
-
-function copyOf(block: Block): Block {
-  const bytes = block.bytes.slice(block.start, block.end)
-  return { bytes, view: new DataView(bytes.buffer), start: 0, end: bytes.length }
 }

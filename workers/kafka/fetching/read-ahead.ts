@@ -89,8 +89,7 @@ export class ReadAhead {
       const batches = new PrefetchedBatches(read, block, aborted)
       // A request may name a partition twice.
       const isKept = !batches.isUsedUp && !this.prefetched.has(read.partitionId)
-      if (!isKept || batches.pooled === undefined) this.blocks.release(block)
-      if (!isKept) return
+      if (!isKept) return this.blocks.release(block)
       this.prefetched.set(read.partitionId, batches)
       this.resize(this.sizeBytes + batches.sizeBytes)
     }
@@ -121,12 +120,9 @@ export class ReadAhead {
   private delete(partitionId: number): boolean {
     const batches = this.prefetched.get(partitionId)
     if (batches === undefined) return false
-    const { pooled } = batches
-    if (pooled !== undefined) {
-      // An unsent response may still refer to a part of it.
-      if (batches.largestPartBytes > 0) this.pinned.push(pooled)
-      else this.blocks.release(pooled)
-    }
+    // An unsent response may still refer to a part of it.
+    if (batches.largestPartBytes > 0) this.pinned.push(batches.block)
+    else this.blocks.release(batches.block)
     this.pinnedBytes += batches.pinnedBytes
     this.resize(this.sizeBytes - batches.sizeBytes + batches.pinnedBytes)
     return this.prefetched.delete(partitionId)

@@ -58,7 +58,7 @@ export class ConnectionLane {
   sent(nowMs: number): Loan | undefined {
     const { lane, lender } = this.parts.broker
     if (this.runLength++ === 0) this.runStartedMs = nowMs
-    if (lane.hasCompressed) this.interrupt()
+    if (lane.needsListener) this.interrupt()
     if (this.runLength < this.wantedRun) return undefined
     this.runLength = 0
     if (nowMs - this.runStartedMs > (1000 * this.wantedRun) / minRequestsPerSecond) return undefined

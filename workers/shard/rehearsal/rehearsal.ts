@@ -2,7 +2,6 @@
  * Produces to a cluster of three scratch shards, so that V8 compiles a leader's code before real writes need it.
  * Runs on: shard worker. Touches: its own memory, the raft module.
  */
-import { BlockPool } from '#core/base/bytes/block-pool.js'
 import { errorTable } from '#core/base/errors/error-table.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { Account } from '#core/frontend/fair/account.js'
@@ -39,7 +38,7 @@ export class Rehearsal implements ProduceOwner {
     const stages = (this.stages = new ProduceStages(writer, nowMs, sharedClockOffsetMs(process.hrtime, nowMs)))
     const budget = { usedBytes: 0, maxBytes: Number.POSITIVE_INFINITY }
     this.copies = scratchBrokers.map((brokerId) => new ScratchCopy(brokerId, config, replication))
-    this.proxy = new ShardProxy({ ...this.copies[0]!.frontEnd, budget, nowMs, blocks: new BlockPool(), stages })
+    this.proxy = new ShardProxy({ ...this.copies[0]!.frontEnd, budget, nowMs, stages })
   }
 
   step(): void {

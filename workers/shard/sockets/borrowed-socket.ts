@@ -121,7 +121,7 @@ export class BorrowedSocket extends SentBatches implements ShardSocket, Response
       if (nowMs - this.lastRequestMs > idleMs || host.inFlightBytes >= borrowedInFlightBytes) return this.stop()
       const { bytes, nextStart, nextEnd } = frames
       // Unpacking would hold up the shard.
-      if (lane.scan(bytes, nextStart, nextEnd, this.verdicts) !== undefined || lane.hasCompressed) return this.stop()
+      if (lane.scan(bytes, nextStart, nextEnd, this.verdicts) !== undefined || lane.needsListener) return this.stop()
       host.wake()
       frames.start = nextEnd
       this.lastRequestMs = nowMs

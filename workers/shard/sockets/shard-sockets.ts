@@ -4,7 +4,6 @@
  * Runs on: shard worker. Touches: its rings to every shard, its port.
  */
 import { closeSync } from 'node:fs'
-import { BlockPool } from '#core/base/bytes/block-pool.js'
 import { assert } from '#core/base/errors/assert.js'
 import type { Account } from '#core/frontend/fair/account.js'
 import { Accounts } from '#core/frontend/fair/accounts.js'
@@ -73,7 +72,7 @@ export class ShardSockets {
     const { nowMs } = eventLoop
     this.nativeMetrics = new FrontEndMetrics(metrics, 'frontEnd', writer)
     this.stages = new ProduceStages(writer, nowMs, sharedClockOffsetMs(process.hrtime, nowMs))
-    const shared = { budget: this.budget, nowMs, blocks: new BlockPool(), stages: this.stages }
+    const shared = { budget: this.budget, nowMs, stages: this.stages }
     this.proxiesByShard = rings.map((pair) => pair && new ShardProxy({ ...pair, ...shared }))
     this.proxies = this.proxiesByShard.filter((proxy) => proxy !== undefined)
   }

@@ -21,6 +21,8 @@ const lastVersion = 13
 export const maxLaneBatches = 1024
 const maxNameBytes = 249
 const idBytes = 16
+/** Of a transactional id. */
+const maxIdBytes = 1024
 /** The size of a varint that can hold every length on the lane. */
 const maxLengthBits = 21
 const badLength = -2
@@ -30,7 +32,8 @@ export class ProduceLane {
   /** These describe the request that `scan` took last. */
   topicCount = 0
   batchCount = 0
-  hasCompressed = false
+  /** A shard neither unpacks batches nor asks a transaction's coordinator. */
+  needsListener = false
   readonly partitionIds = new Uint32Array(maxLaneBatches)
   /** Set by `send`. */
   readonly recordCounts = new Uint32Array(maxLaneBatches)
@@ -51,6 +54,7 @@ export class ProduceLane {
   private at = 0
   private end = 0
   private isFlexible = false
+  private hasTransactionalId = false
 
   /** Reads the frame in bytes[start, end), which lacks its length. Returns why the lane can't take it, or undefined. */
   scan(bytes: Uint8Array, start: number, end: number, verdicts: Verdicts): LaneExit | undefined {
@@ -94,7 +98,11 @@ export class ProduceLane {
     if (this.hasTags()) return 'format'
     // Some clients send an empty transactional id in place of null.
     const transactionalIdBytes = this.isFlexible ? this.compactLength() : this.int16()
-    if (transactionalIdBytes > 0 || transactionalIdBytes < -1) return 'transaction'
+    if (transactionalIdBytes < -1 || transactionalIdBytes > Math.min(maxIdBytes, this.end - this.at))
+      return 'transaction'
+    this.needsListener = this.hasTransactionalId = transactionalIdBytes > 0
+    if (this.hasTransactionalId && !verdicts.mayUseId(this.bytes, this.skip(transactionalIdBytes), this.at))
+      return 'transaction'
     if (Math.abs(this.int16()) !== 1) return 'acks'
     // The broker ignores the timeout.
     this.skip(4)
@@ -102,7 +110,6 @@ export class ProduceLane {
     if (this.topicCount < 1) return 'format'
     if (this.topicCount > maxLaneBatches) return 'size'
     this.batchCount = 0
-    this.hasCompressed = false
     this.response.begin(version, correlationId, this.topicCount)
     for (let index = 0; index < this.topicCount; index++) {
       const exit = this.scanTopic(verdicts, version >= Since.topicIds)
@@ -139,8 +146,8 @@ export class ProduceLane {
     this.at = start + BatchLayout.leaderEpochAt
     if (this.int32() === copyMark || bytes[start + BatchLayout.magicAt] !== 2) return 'format'
     const attributes = bytes[start + BatchLayout.attributesAt + 1]!
-    if ((attributes & BatchAttribute.transactional) !== 0) return 'transaction'
-    if ((attributes & BatchAttribute.codecMask) !== 0) this.hasCompressed = true
+    if ((attributes & BatchAttribute.transactional) !== 0 && !this.hasTransactionalId) return 'transaction'
+    if ((attributes & BatchAttribute.codecMask) !== 0) this.needsListener = true
     this.partitionIds[this.batchCount] = partitionId
     this.starts[this.batchCount] = start
     this.lengths[this.batchCount++] = length

@@ -9,6 +9,8 @@ const maxTopics = 64
 export class Verdicts {
   /** Quotas depend on the client id, so a request with another one leaves the lane. */
   clientId: Uint8Array = new Uint8Array(0)
+  /** The last transactional id that was admitted. */
+  protected transactionalId: Uint8Array | undefined
   private readonly byHash = new Map<number, AdmittedTopic>()
 
   get topics(): AdmittedTopic[] {
@@ -17,6 +19,11 @@ export class Verdicts {
 
   hasClientId(bytes: Uint8Array, start: number, end: number): boolean {
     return isSame(this.clientId, bytes, start, end)
+  }
+
+  /** Whether the transactional id in bytes[start, end) is admitted. */
+  mayUseId(bytes: Uint8Array, start: number, end: number): boolean {
+    return this.transactionalId !== undefined && isSame(this.transactionalId, bytes, start, end)
   }
 
   /** Returns undefined unless the topic with the name or id in bytes[start, end) is admitted. */
@@ -31,6 +38,7 @@ export class Verdicts {
 
   clear(): void {
     this.byHash.clear()
+    this.transactionalId = undefined
   }
 }
 
