@@ -13,7 +13,7 @@ const places = ['chromium-headless-shell', 'chromium', 'chromium-browser', 'goog
 /** STREAMBUS_CHROMIUM, or where packages put it; undefined: there is none. */
 export const chromiumPath = process.env['STREAMBUS_CHROMIUM'] ?? places.find((path) => existsSync(path))
 
-const flags = [
+export const chromiumFlags = [
   '--no-sandbox',
   '--disable-gpu',
   '--no-first-run',
@@ -23,5 +23,5 @@ const flags = [
 ]
 
 export function launchChromium(): Promise<Browser> {
-  return chromium.launch({ executablePath: chromiumPath!, args: flags })
+  return chromium.launch({ executablePath: chromiumPath!, args: chromiumFlags })
 }

@@ -108,7 +108,7 @@ export function decoderAttempts(): Readonly<Record<string, Attempt>> {
       if (batch.length < 61 || new DataView(batch.buffer, batch.byteOffset).getInt32(8) !== batch.length - 12) return
       // Compressed batches take more than one turn; a whole broker gets them in fuzz-run.
       if ((batch[22]! & 7) !== 0) return
-      const records = new JsonRecords(batch, 0, batch.length, readOptions)
+      const records = new JsonRecords(batch, readOptions)
       let part = records.next()
       for (; typeof part === 'string'; part = records.next()) JSON.parse(`[${part}]`)
       // A wrong checksum is reported a turn later. An unexpected error then ends the process.

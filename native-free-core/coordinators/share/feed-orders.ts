@@ -169,7 +169,8 @@ export class FeedOrders {
     const start = cursors.beginOffset === fromLogStart ? 'earliest' : group.config.start
     const ticket = ++this.lastTicket
     this.tickets.set(ticket, { group, window, kind, hadDelays: hasDelays })
-    const flags = { isOrdered, hasDelays, isCommitted: isCommitted || hasDelays }
+    const isEmpty = window.runs.first === undefined && cursors.delayedCount === 0
+    const flags = { isOrdered, hasDelays, isEmpty, isCommitted: isCommitted || hasDelays }
     this.unsent.scans.push({
       ticket,
       kind,

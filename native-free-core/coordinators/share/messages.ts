@@ -80,6 +80,8 @@ const scanOrder = struct({
   isCommitted: bool,
   isOrdered: bool,
   hasDelays: bool,
+  /** The window has no jobs that a new log start could expire, so only records are news. */
+  isEmpty: bool,
 })
 export type ScanOrder = ValueOf<typeof scanOrder>
 

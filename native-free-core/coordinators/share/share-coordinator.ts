@@ -5,6 +5,7 @@
  * What a scan has found is not stored at once. It can be found again, so it waits for the next change that must be
  * stored, which is usually the take of those jobs. That saves a job one synced write on its way to a worker.
  */
+import { alignedWaitMs } from '#core/base/clock/long-wait.js'
 import { ByteReader } from '#core/base/bytes/byte-reader.js'
 import { queueLimits } from '#core/base/config/queue-limits.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
@@ -279,9 +280,11 @@ export class ShareCoordinator implements ShareParts {
     // A refused request leaves a new queue without a record.
     if (group.hasUnstored && !group.isDeleted) this.groups.set(group.id, group)
     if (this.groups.get(group.id) !== group) return
-    let nextMs = this.isPrimary ? Math.min(this.orders.review(group), group.expiryMs) : never
+    let dueMs = this.isPrimary ? this.orders.review(group) : never
     for (const { backoffs } of group.touched)
-      nextMs = Math.min(nextMs, steadyMs + (backoffs.first?.atMs ?? never) - nowMs)
+      dueMs = Math.min(dueMs, steadyMs + (backoffs.first?.atMs ?? never) - nowMs)
+    const lookMs = dueMs === never ? never : Math.min(dueMs, steadyMs + alignedWaitMs(steadyMs, longestSleepMs))
+    const nextMs = Math.min(lookMs, this.isPrimary ? group.expiryMs : never)
     group.touched.clear()
     if (group.hasUnstored) this.unstored.add(group)
     if ((group.hasNewWork && hasWork(group)) || group.isDeleted) this.watchers.notify(group)
@@ -291,7 +294,7 @@ export class ShareCoordinator implements ShareParts {
     group.chargedBytes = heapBytes
     if (group.isDeleted) this.groups.delete(group.id)
     else if (nextMs < group.deadlineMs) {
-      group.deadlineMs = Math.min(nextMs, steadyMs + longestSleepMs)
+      group.deadlineMs = nextMs
       this.deadlines.watch(group, group.id)
     }
   }

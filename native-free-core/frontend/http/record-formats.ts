@@ -28,6 +28,8 @@ export interface RecordText {
   readonly timestampMs: number
   /** A JSON object on one line. For records that can't be read, it holds the error. */
   readonly text: string
+  /** The length of the text. With `isBare` the text is empty, and this is an estimate. */
+  readonly sizeBytes: number
 }
 
 export interface RecordTexts {
@@ -42,6 +44,10 @@ export interface RecordTexts {
 }
 
 export interface TextOptions {
+  /** The batches stay unchanged until `release`, so they need no copy. */
+  readonly isLent?: boolean
+  /** Only finds the records' offsets and times, which is far cheaper than making their texts. */
+  readonly isBare?: boolean | undefined
   /** The default is the topic of the call's path. */
   readonly topic?: string
   readonly partition: number

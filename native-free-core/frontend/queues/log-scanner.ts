@@ -147,7 +147,10 @@ export class LogScanner {
     const account = this.accountOf(order)
     const read = async (maxBytes: number, maxWaitMs: number): Promise<Partial<ScanResult>> => {
       const options = { isCommitted, maxBytes, waitMs: maxWaitMs, sender: sharedSenderOf({ account }), onWait }
-      const piece = await queues.cache.read(partitionId, offset, options)
+      const mayGoOn = order.isEmpty && maxWaitMs > 0
+      let piece: Piece
+      do piece = await queues.cache.read(partitionId, offset, options)
+      while (mayGoOn && piece.batches.length === 0 && piece.endOffset === offset && !context.isStopping())
       if (piece.batches.length > 0) return this.findIn(piece, order)
       const { logStartOffset, endOffset } = piece
       if (offset <= endOffset) return { offset: Math.max(offset, logStartOffset), logStartOffset, endOffset }

@@ -9,6 +9,7 @@
  * that they never hold up subscription feeds.
  */
 import { copyBytes } from '#core/base/bytes/copy-bytes.js'
+import { alignedWaitMs } from '#core/base/clock/long-wait.js'
 import { decodeUtf8 } from '#core/base/bytes/utf8.js'
 import type { JournalReader } from '#core/storage/journal/journal-reader.js'
 import {
@@ -173,7 +174,8 @@ export class Fetch implements ReplyHandler, ColdRead {
     this.maxBytes = options.maxBytes
     this.sender = options.client ?? options.sender ?? brokerSender
     this.sink = sink
-    this.deadlineMs = nowMs + options.maxWaitMs
+    this.deadlineMs =
+      nowMs + (options.client === undefined ? alignedWaitMs(nowMs, options.maxWaitMs) : options.maxWaitMs)
   }
 
   get coldBytes(): number {

@@ -2,6 +2,7 @@
  * Records as JSON for the HTTP API: the same as on the JSON subprotocol, with the partition in each.
  * Runs on: main. Touches: nothing.
  */
+import { copyOfBytes } from '#core/base/bytes/copy-bytes.js'
 import type { BrokerConfig } from '#core/base/config/broker-config.js'
 import { unpackingFor } from '#core/frontend/compression/stored-batch.js'
 import { jsonBytesOf } from '#core/frontend/requests/batch-size.js'
@@ -13,11 +14,11 @@ import { JsonRecords } from './json-records.js'
 
 export function httpFormats(turns: ThreadGate, config: BrokerConfig): RecordFormats {
   return {
-    read(call, batches, { topic: name = call.params['topic']!, partition, offset, encoding }) {
+    read(call, batches, { topic: name = call.params['topic']!, partition, offset, encoding, isBare, isLent }) {
       const topic = call.services.context.cluster.image().topicByName(name)
       const unpacking = unpackingFor(call.services, call.account, config.maxFrameBytes)
-      const options = { offset, encoding, maxBytes: jsonBytesOf(topic), unpacking, turns }
-      return textsOf(new JsonRecords(batches, 0, batches.length, options), partition)
+      const options = { offset, encoding, isBare, partition, maxBytes: jsonBytesOf(topic), unpacking, turns }
+      return textsOf(new JsonRecords(isLent ? batches : copyOfBytes(batches), options))
     },
     parse: parseRecords,
     parseJobs,
@@ -27,17 +28,12 @@ export function httpFormats(turns: ThreadGate, config: BrokerConfig): RecordForm
   }
 }
 
-function textsOf(records: JsonRecords, partition: number): RecordTexts {
+function textsOf(records: JsonRecords): RecordTexts {
   return {
     get nextOffset() {
       return records.nextOffset
     },
-    next: async (limit) =>
-      (await records.nextRecords(limit)).map(({ offset, nextOffset, timestampMs, text }) => {
-        // In JSON text, a line break can only be white space, so replacing it is safe.
-        const fields = text.slice(1).replace(/[\r\n]/g, ' ')
-        return { partition, offset, nextOffset, timestampMs, text: `{"partition":${partition},${fields}` }
-      }),
+    next: async (limit) => records.nextRecords(limit),
     rest: () => records.rest(),
     release: () => records.release(),
   }

@@ -33,32 +33,37 @@ export interface ReadOptions {
   /** Records before this offset are skipped. */
   readonly offset: number
   readonly encoding: ReadEncoding
+  /** If given, each text names it, and has one line. */
+  readonly partition?: number
+  /** See TextOptions. */
+  readonly isBare?: boolean | undefined
   /** The maximum size of a record's text. */
   readonly maxBytes: number
   readonly unpacking: Unpacking
   readonly turns: Pick<ThreadGate, 'turn' | 'next'>
 }
 
-export type JsonRecord = Omit<RecordText, 'partition'>
-
 export class JsonRecords {
   /** The offset after the last record returned. */
   nextOffset: number
   private readonly options: ReadOptions
   private readonly bytes: Uint8Array
+  /** How each text begins. */
+  private readonly head: string
   private readonly batch = new RecordBatchView()
   private reader = new RecordReader()
   /** The position of the current batch. */
   private position = 0
   private isOpen = false
   private unpackedBytes = 0
-  private readonly records: JsonRecord[] = []
+  private readonly records: RecordText[] = []
   private sizeBytes = 0
 
-  /** Copies the batches of bytes[start, end). */
-  constructor(bytes: Uint8Array, start: number, end: number, options: ReadOptions) {
-    this.bytes = bytes.slice(start, end)
+  /** The batches must stay unchanged while it reads them. */
+  constructor(batches: Uint8Array, options: ReadOptions) {
+    this.bytes = batches
     this.options = options
+    this.head = options.partition === undefined ? '{' : `{"partition":${options.partition},`
     this.nextOffset = options.offset
   }
 
@@ -71,7 +76,7 @@ export class JsonRecords {
   }
 
   /** Like `next`, but returns an array of at most `limit` records. */
-  nextRecords(limit: number): JsonRecord[] | Promise<JsonRecord[]> {
+  nextRecords(limit: number): RecordText[] | Promise<RecordText[]> {
     const { turns, unpacking } = this.options
     while (this.hasSpace(limit) && this.position < this.bytes.length) {
       const isSmall = this.bytes.length + this.unpackedBytes <= smallBytes
@@ -91,10 +96,11 @@ export class JsonRecords {
     return this.sizeBytes < partBytes && this.records.length < limit
   }
 
-  private add(record: JsonRecord, sizeBytes: number): void {
-    this.records.push(record)
-    this.sizeBytes += sizeBytes
-    this.nextOffset = record.nextOffset
+  private add(offset: number, nextOffset: number, timestampMs: number, text: string, workBytes: number): void {
+    const { partition = -1 } = this.options
+    this.records.push({ partition, offset, nextOffset, timestampMs, text, sizeBytes: text.length || workBytes })
+    this.sizeBytes += Math.max(text.length, workBytes)
+    this.nextOffset = nextOffset
   }
 
   private open(): Promise<void> | undefined {
@@ -150,8 +156,7 @@ export class JsonRecords {
   private giveUp(error: unknown): undefined {
     const { baseOffset, lastOffset } = this.batch
     const offset = Math.max(this.nextOffset, baseOffset)
-    const text = unreadable(offset, lastOffset, error)
-    this.add({ offset, nextOffset: lastOffset + 1, timestampMs: this.batch.maxTimestamp, text }, text.length)
+    this.add(offset, lastOffset + 1, this.batch.maxTimestamp, this.head + unreadable(offset, lastOffset, error), 0)
     return this.close()
   }
 
@@ -163,9 +168,8 @@ export class JsonRecords {
         const recordBytes = recordWorkBytes + reader.valueEnd - reader.valueStart + reader.keyEnd - reader.keyStart
         work += recordBytes
         if (reader.offset < this.nextOffset) continue
-        const text = this.recordText(recordBytes)
-        const { offset, timestamp } = reader
-        this.add({ offset, nextOffset: offset + 1, timestampMs: timestamp, text }, Math.max(text.length, recordBytes))
+        const text = this.options.isBare ? '' : this.recordText(recordBytes)
+        this.add(reader.offset, reader.offset + 1, reader.timestamp, text, recordBytes)
       }
     } catch (error) {
       this.giveUp(error)
@@ -174,30 +178,38 @@ export class JsonRecords {
 
   private recordText(recordBytes: number): string {
     const { reader } = this
-    const { encoding, maxBytes } = this.options
+    const { encoding, maxBytes, partition } = this.options
     const { offset, timestamp, key, value } = reader
     try {
       if (recordBytes > maxBytes) throw tooLarge(maxBytes)
       const isText = key === null || isUtf8(key)
       const keyText = key === null ? 'null' : isText ? quoted(key, maxBytes) : base64(key, maxBytes)
+      const field = valueText(value, encoding, maxBytes)
       const text =
-        `{"offset":${offset},"timestamp":${timestamp},"key":${keyText},${isText ? '' : '"keyEncoding":"base64",'}` +
-        `"headers":${headersText(reader, maxBytes)},${valueText(value, encoding, maxBytes)}}`
-      if (text.length <= maxBytes) return text
+        `"offset":${offset},"timestamp":${timestamp},"key":${keyText},${isText ? '' : '"keyEncoding":"base64",'}` +
+        `"headers":${headersText(reader, maxBytes)},${partition === undefined ? field : oneLine(field, value)}}`
+      if (text.length < maxBytes) return this.head + text
       throw tooLarge(maxBytes)
     } catch (error) {
-      return unreadable(offset, offset, error)
+      return this.head + unreadable(offset, offset, error)
     }
   }
 }
 
-function joined(records: readonly JsonRecord[]): string | undefined {
+function joined(records: readonly RecordText[]): string | undefined {
   return records.length === 0 ? undefined : records.map(({ text }) => text).join(',')
 }
 
+/** In JSON text, a line break can only be white space, so replacing it is safe. */
+function oneLine(field: string, value: Uint8Array | null): string {
+  const hasBreak = (byte: number): boolean => Buffer.prototype.includes.call(value, byte)
+  return value !== null && (hasBreak(10) || hasBreak(13)) ? field.replace(/[\r\n]/g, ' ') : field
+}
+
+/** Returns the object without its first brace. */
 function unreadable(offset: number, lastOffset: number, thrown: unknown): string {
   const { code, name, message } = StreamBusError.from(thrown)
-  return JSON.stringify({ offset, lastOffset, error: { code, name, message } })
+  return JSON.stringify({ offset, lastOffset, error: { code, name, message } }).slice(1)
 }
 
 function tooLarge(maxBytes: number): StreamBusError {

@@ -253,7 +253,7 @@ export class JsonSession extends Session {
 
   private recordsOf(block: Block, from: number, to: number, offset: number, label: SubscriptionLabel): JsonRecords {
     const { turns, cluster } = this.context
-    return new JsonRecords(block.bytes, from, to, {
+    return new JsonRecords(block.bytes.slice(from, to), {
       offset,
       encoding: label.encoding ?? 'auto',
       maxBytes: jsonBytesOf(cluster.image().topicByName(label.topic), this.answerBytes),

@@ -4,6 +4,7 @@
  */
 
 const firstBytes = 64 * 1024
+const [quote, backslash] = [0x22, 0x5c]
 
 export class ByteSink {
   private buffer = Buffer.allocUnsafe(firstBytes)
@@ -16,6 +17,23 @@ export class ByteSink {
     if (count < 32) for (let at = 0; at < count; at++) this.buffer[this.lengthBytes + at] = bytes[start + at]!
     else this.buffer.set(bytes.subarray(start, end), this.lengthBytes)
     this.lengthBytes += count
+  }
+
+  /** Writes the bytes as a JSON string. If any isn't printable ASCII, it writes nothing and returns false. */
+  asciiString(bytes: Uint8Array, start: number, end: number): boolean {
+    this.reserve(2 * (end - start) + 2)
+    const { buffer } = this
+    let into = this.lengthBytes
+    buffer[into++] = quote
+    for (let at = start; at < end; at++) {
+      const byte = bytes[at]!
+      if (byte < 32 || byte > 126) return false
+      if (byte === quote || byte === backslash) buffer[into++] = backslash
+      buffer[into++] = byte
+    }
+    buffer[into++] = quote
+    this.lengthBytes = into
+    return true
   }
 
   text(text: string): void {

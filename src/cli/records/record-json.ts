@@ -16,36 +16,43 @@ import type { ValueFormat } from './formats.js'
 import { JsonPart } from '#src/client/schemas/encode/json-part.js'
 import { bufferOf, embeddableJson, textOf } from './value-format.js'
 
+const valueName = Buffer.from(',"value":')
+const textEncoding = Buffer.from(',"encoding":"text"')
+const noHeaders = Buffer.from(',"headers":[]}\n')
+
 /** With `valueFormat` json, a JSON value is embedded unchanged. With base64, every value is encoded. */
 export function recordJsonWriter(valueFormat: ValueFormat): WriteRecord {
+  let [lastTopic, head] = ['', '']
   return (sink, topic, partition, record) => {
-    const fields = [
-      `"topic":${jsonText(topic)}`,
-      `"partition":${partition}`,
-      `"offset":${record.offset}`,
-      `"timestamp":${record.timestamp}`,
-      keyFields(record),
-      valueFields(record, valueFormat),
-      `"headers":[${record.headers.map(headerJson).join(',')}]`,
-    ]
-    sink.text(`{${fields.join(',')}}\n`)
+    const { bytes, keyStart, keyEnd, valueStart, valueEnd } = record
+    if (topic !== lastTopic) [lastTopic, head] = [topic, `{"topic":${jsonText(topic)},"partition":`]
+    sink.text(`${head}${partition},"offset":${record.offset},"timestamp":${record.timestamp},"key":`)
+    if (keyStart < 0 || !sink.asciiString(bytes, keyStart, keyEnd)) sink.text(keyFields(record))
+    sink.append(valueName)
+    const isPlain = valueFormat === 'text' && valueStart >= 0 && sink.asciiString(bytes, valueStart, valueEnd)
+    if (isPlain) sink.append(textEncoding)
+    else sink.text(valueFields(record, valueFormat))
+    if (record.headerCount === 0) sink.append(noHeaders)
+    else sink.text(`,"headers":[${record.headers.map(headerJson).join(',')}]}\n`)
   }
 }
 
+/** Returns the key, and the fields that follow it. */
 function keyFields({ bytes, keyStart, keyEnd }: RecordReader): string {
-  if (keyStart < 0) return '"key":null'
+  if (keyStart < 0) return 'null'
   const key = bufferOf(bytes, keyStart, keyEnd)
   const text = textOf(key)
-  return text === undefined ? `"key":"${key.toString('base64')}","keyEncoding":"base64"` : `"key":${jsonText(text)}`
+  return text === undefined ? `"${key.toString('base64')}","keyEncoding":"base64"` : jsonText(text)
 }
 
+/** Returns the value, and the fields that follow it. */
 function valueFields({ bytes, valueStart, valueEnd }: RecordReader, format: ValueFormat): string {
-  if (valueStart < 0) return '"value":null,"encoding":"text"'
+  if (valueStart < 0) return 'null,"encoding":"text"'
   const value = bufferOf(bytes, valueStart, valueEnd)
   const text = format === 'base64' ? undefined : textOf(value)
-  if (text === undefined) return `"value":"${value.toString('base64')}","encoding":"base64"`
+  if (text === undefined) return `"${value.toString('base64')}","encoding":"base64"`
   const json = format === 'json' ? embeddableJson(text) : undefined
-  return json === undefined ? `"value":${jsonText(text)},"encoding":"text"` : `"value":${json},"encoding":"json"`
+  return json === undefined ? `${jsonText(text)},"encoding":"text"` : `${json},"encoding":"json"`
 }
 
 function headerJson({ key, value }: RecordHeader): string {

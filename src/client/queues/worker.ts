@@ -2,6 +2,7 @@
  * A worker of a queue. It takes only as many jobs as it can start, and sends their outcomes with its next take.
  * Runs on: main thread of clients, browsers. Touches: the connection.
  */
+import { alignedWaitMs } from '#core/base/clock/long-wait.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { JobSettlement } from '#core/wire/protocol/codecs.generated.js'
 import type { Call, Connection } from '../connection.js'
@@ -151,7 +152,7 @@ export class Worker<Value, Key> {
 
   private async takeUntilStopped(): Promise<void> {
     const { runner, connection } = this
-    const waitMs = Math.min(10_000, Math.floor(connection.requestTimeoutMs / 2))
+    const maxWaitMs = Math.min(10_000, Math.floor(connection.requestTimeoutMs / 2))
     for (let number = 1; ; number = (number + 1) | 0 || 1) {
       while (runner.runningCount >= this.concurrency && !this.isStopping) await this.change()
       // Jobs that end in this turn go with the same request.
@@ -159,6 +160,7 @@ export class Worker<Value, Key> {
       if (this.isStopping) return
       const maxJobs = Math.min(this.concurrency - runner.runningCount, maxPerRequest)
       const settlements = runner.takeFinished()
+      const waitMs = Math.ceil(alignedWaitMs(performance.now(), maxWaitMs))
       const request = takeJobs({ ...this.name, settlements, maxJobs, maxBytes: 0, waitMs, lockMs, number })
       this.isTaking = true
       this.carried = settlements

@@ -41,7 +41,7 @@ describe('readers of JSON', () => {
       maxBytes: 16 * MiB,
     }
     const options = { offset: 0, encoding: 'auto', maxBytes: 4 * MiB, unpacking, turns } as const
-    const readers = Array.from({ length: 20 }, () => new JsonRecords(batch, 0, batch.length, options))
+    const readers = Array.from({ length: 20 }, () => new JsonRecords(batch, options))
     const most = Math.ceil(fixedLimits.jsonUnpackedBytes / (10 * MiB))
     for (const reader of readers.slice(0, most)) await reader.next()
     const late = readers[most]!.next() as Promise<string>

@@ -17,6 +17,7 @@ export interface PageRequest extends ReadOptions {
   readonly topic: TopicImage
   readonly direction: 'forward' | 'backward'
   readonly limit: number
+  readonly isBare?: boolean
 }
 
 export interface Page {
@@ -36,18 +37,43 @@ interface Stretch {
 const firstWindow = 32
 const largestWindow = 128 * 1024
 
+/** From this many texts that would be made in vain, it is cheaper to find the page's records first, and read twice. */
+const plannedFromRecords = 400
+
 export async function readPage(call: Call, request: PageRequest, places: readonly Place[]): Promise<Page> {
+  const chosen = busiest(places, request)
+  if (chosen.length === 0 && request.filter !== undefined) await checkFilter(call, request, places[0]!)
+  const isPlanned = request.filter === undefined && (chosen.length - 1) * request.limit >= plannedFromRecords
+  const plan = isPlanned ? await collect(call, { ...request, isBare: true }, chosen) : undefined
+  const shares = plan && Map.groupBy(plan.records, ({ partition }) => partition)
+  const wanted = chosen.filter(({ partition }) => shares?.has(partition) ?? true)
+  const { records, reached } = await collect(call, request, wanted, (partition) => shares?.get(partition)!.length)
+  // The plan has passed what holds no records in the other partitions.
+  const passed = Object.entries(plan?.reached ?? {}).filter(([partition]) => !shares!.has(Number(partition)))
+  if (request.filter === undefined) countAsRead(call, request.topic, records)
+  return {
+    records: request.direction === 'forward' ? records : records.toReversed(),
+    reached: { ...offsetsOf(places), ...Object.fromEntries(passed), ...reached },
+  }
+}
+
+/** Returns the nearest records first, and how far it got in the partitions that it had time for. */
+async function collect(
+  call: Call,
+  request: PageRequest,
+  places: readonly Place[],
+  limitOf?: (partition: number) => number | undefined,
+): Promise<Page> {
   const { loop } = call.services.context
   const isForward = request.direction === 'forward'
   let dueMs: number | undefined
   // The time counts from the end of the first step, which may have waited for the filters' thread to start.
   const isLate = (): boolean => loop.nowMs() >= (dueMs ??= loop.nowMs() + fixedLimits.httpPageMs)
-  const reached = offsetsOf(places)
+  const reached: Page['reached'] = {}
   let records: RecordText[] = []
-  const chosen = busiest(places, request)
-  if (chosen.length === 0 && request.filter !== undefined) await checkFilter(call, request, places[0]!)
-  for (const place of chosen) {
-    const stretch = await (isForward ? readForward : readBackward)(call, request, place, isLate)
+  for (const place of places) {
+    const own = { ...request, limit: limitOf?.(place.partition) ?? request.limit }
+    const stretch = await (isForward ? readForward : readBackward)(call, own, place, isLate)
     reached[place.partition] = stretch.reached
     records = merged(records, stretch.records, isForward ? 1 : -1)
     for (const { partition, offset, nextOffset } of records.splice(fittingCount(records, request.limit))) {
@@ -55,8 +81,7 @@ export async function readPage(call: Call, request: PageRequest, places: readonl
     }
     if (isLate()) break
   }
-  if (request.filter === undefined) countAsRead(call, request.topic, records)
-  return { records: isForward ? records : records.reverse(), reached }
+  return { records, reached }
 }
 
 /** A wrong filter is refused even when there is nothing to read. */
@@ -118,7 +143,7 @@ function merged(one: readonly RecordText[], other: readonly RecordText[], sign: 
 function fittingCount(records: readonly RecordText[], limit: number): number {
   let count = 0
   for (let size = 0; count < Math.min(limit, records.length) && size < fixedLimits.httpPageBytes; count++) {
-    size += records[count]!.text.length
+    size += records[count]!.sizeBytes
   }
   return count
 }

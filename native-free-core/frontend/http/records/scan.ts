@@ -2,11 +2,12 @@
  * Reads a range of one partition, a step at a time: by fetches, or by a filtered subscription.
  * Runs on: front-end threads. Touches: the shards through FrontEndServices.
  */
+import type { Block } from '#core/base/bytes/block-pool.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { fetch } from '../../operations/fetch.js'
 import type { TopicImage } from '#core/cluster/metadata/metadata-image.js'
 import type { Call } from '../call.js'
-import type { RecordText, RecordTexts } from '../record-formats.js'
+import type { RecordText } from '../record-formats.js'
 import { requestEnded } from '../request-body.js'
 import { type ReadOptions, TopicTail } from './topic-tail.js'
 
@@ -18,6 +19,8 @@ export interface Range extends ReadOptions {
   readonly belowOffset: number
   /** Records in one step. */
   readonly limit: number
+  /** See TextOptions. It has no effect with a filter. */
+  readonly isBare?: boolean
 }
 
 export interface Step {
@@ -55,7 +58,10 @@ async function* filtered(call: Call, range: Range): AsyncGenerator<Step> {
 
 async function* fetched(call: Call, range: Range): AsyncGenerator<Step> {
   for (let offset = range.fromOffset; ;) {
-    const texts = await fetchTexts(call, range, offset)
+    const block = await fetchBlock(call, range, offset)
+    const { partition, encoding, isBare } = range
+    const options = { partition, offset, encoding, isBare, isLent: true }
+    const texts = call.formats.read(call, block.bytes.subarray(block.start, block.end), options)
     try {
       for (let isOver = false; !isOver;) {
         const records = await texts.next(Math.min(range.limit, range.belowOffset - offset))
@@ -65,11 +71,12 @@ async function* fetched(call: Call, range: Range): AsyncGenerator<Step> {
       }
     } finally {
       texts.release()
+      call.services.context.router.blocks.release(block)
     }
   }
 }
 
-function fetchTexts(call: Call, { topic, partition, encoding }: Range, offset: number): Promise<RecordTexts> {
+function fetchBlock(call: Call, { topic, partition }: Range, offset: number): Promise<Block> {
   if (call.isClosed) throw requestEnded()
   const { services } = call
   const { router } = services.context
@@ -83,8 +90,7 @@ function fetchTexts(call: Call, { topic, partition, encoding }: Range, offset: n
         if (block === undefined) {
           return reject(new StreamBusError('REQUEST_TIMED_OUT', `this broker's copy of ${topic.name} is behind`))
         }
-        resolve(call.formats.read(call, block.bytes.subarray(block.start, block.end), { partition, offset, encoding }))
-        router.blocks.release(block)
+        resolve(block)
       },
       onFetchError: (code, endOffset, startOffset) =>
         reject(fetch.errorOf(services, request, code, endOffset, startOffset)),
