@@ -41,7 +41,7 @@ export const benchmark = defineBenchmark({
   },
   plan({ seconds, rate, threads, 'warm-limit': warmLimitSeconds }) {
     const subjects = Object.keys(names)
-    const settings = threads === 0 ? {} : { STREAMBUS_SHARDS: String(threads) }
+    const settings = threads === 0 ? {} : { STREAMBUS_SHARDS: `${threads}`, STREAMBUS_NETWORK_THREADS: `${threads}` }
     const measure = (stage: Stage, { subject, round }: Turn, wantedRate: number): Promise<Figures> => {
       const runSeconds = round > 0 ? seconds * (wantedRate > 0 ? 3 : 1) : rowWarmUpSeconds(warmLimitSeconds) / 2
       const codec = originalOf(subject) === 'streambus-plain' ? 'none' : typicalShape.codec

@@ -315,8 +315,13 @@ export class BrokerParts {
   }
 
   private async startKafka(gateway: Gateway): Promise<readonly string[]> {
-    const { KafkaProxy } = await import('./threads/kafka-proxy.js')
-    const kafka = await this.startFrontEnd((host) => new KafkaProxy(host, this.around.testHooks?.everyKafkaCheck))
+    const { KafkaProxy, kafkaListenerOf } = await import('./threads/kafka-proxy.js')
+    const listener = kafkaListenerOf(this.config)
+    const start = (): Promise<InstanceType<typeof KafkaProxy>> =>
+      this.startFrontEnd((host) => new KafkaProxy(host, listener, this.around.testHooks?.everyKafkaCheck))
+    // The others learn the ports from the first.
+    const kafka = await start()
+    await Promise.all(Array.from({ length: listener.board.threadCount - 1 }, start))
     gateway.health.kafkaAddresses = kafka.addresses
     return kafka.addresses
   }

@@ -6,6 +6,7 @@ import type { BrokerConfig } from '#core/base/config/broker-config.js'
 import type { LocalCluster } from '#src/tools/local-cluster/local-cluster.js'
 import { type BrokerOptions, type Client, connect, startBroker } from '#src/index.js'
 import { killPrograms } from './program.js'
+import { networkThreads } from '../support/kafka-fixture.js'
 import { startLocalCluster } from '../support/test-clusters.js'
 
 export interface KafkaBrokers {
@@ -18,7 +19,14 @@ export interface KafkaBrokers {
   close(): Promise<void>
 }
 
-const small = { kafkaPort: 0, shards: 1, pinShards: false, journalMemoryBytes: 32 << 20, diskReserveBytes: 0 }
+const small = {
+  kafkaPort: 0,
+  networkThreads,
+  shards: 1,
+  pinShards: false,
+  journalMemoryBytes: 32 << 20,
+  diskReserveBytes: 0,
+}
 
 export async function oneBroker(options: BrokerOptions = {}): Promise<KafkaBrokers> {
   const broker = await startBroker({ ...small, port: 0, temporary: true, ...options })

@@ -9,6 +9,9 @@ import { type Broker, type BrokerOptions, startBroker } from '#src/broker/start-
 import { KafkaClient } from './kafka-client.js'
 import { smallBroker } from './small-broker.js'
 
+/** The long stage repeats Kafka's tests with four. */
+export const networkThreads = Number(process.env['STREAMBUS_TEST_NETWORK_THREADS'] ?? 1)
+
 export const firstTimestamp = Date.now()
 
 /** Each record is a millisecond later than the one before. */
@@ -48,7 +51,7 @@ export class KafkaFixture {
     const note = (line: string): void => void logs.push(line)
     const log = { debug: () => undefined, info: note, warn: note, error: note }
     const small = { ...smallBroker, journalMemoryBytes: 8 << 20, diskReserveBytes: 1 }
-    const usual = { temporary: true, kafkaPort: 0, log, onFatal: ({ message }: Error) => note(message) }
+    const usual = { temporary: true, kafkaPort: 0, networkThreads, log, onFatal: ({ message }: Error) => note(message) }
     return new KafkaFixture(await startBroker({ ...small, ...usual, ...options }), logs)
   }
 

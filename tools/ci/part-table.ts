@@ -58,7 +58,12 @@ export const parts: Readonly<Record<string, Part>> = {
   gate,
   slow: { tests: ['slow', 'docs', 'deploys'], serial: ['tools/lint-others.sh go java'] },
   browser: { tests: ['browser'] },
-  kafka: { tests: ['kafka', 'compat'] },
+  kafka: {
+    tests: ['kafka', 'compat'],
+    serial: [
+      'STREAMBUS_TEST_NETWORK_THREADS=4 npm test -- test/unit/kafka test/slow/kafka test/kafka/applications.test.ts',
+    ],
+  },
   ecosystem: { tests: ['flow', 'schemas', 'tracing'], shared: ['node examples/flights/run.mjs'] },
   connect: {
     tests: ['connect'],

@@ -58,8 +58,8 @@ export interface KafkaCaller extends CoordinatorCaller {
   lacksLeader(): void
   /** Call it when a request is refused because this broker doesn't lead the partition, or the group stored in it. */
   notLeaderOf(partitionId: number): void
-  /** Call it before a member commits. It closes the member's abandoned connection, if there is one. */
-  commitsAs(group: string, memberId: string): void
+  /** Await it before a member commits. It closes the member's abandoned connection, if there is one. */
+  commitsAs(group: string, memberId: string): Promise<void> | undefined
 }
 
 export interface KafkaNode {

@@ -1,12 +1,15 @@
 /**
- * The buffer memory that connections share. Data waiting for a shard drains by itself, so senders are paused until it
- * has. Data waiting for a client may never drain, so above the limit the worst connections are closed.
+ * The buffer memory that the connections of all Kafka workers share. Data waiting for a shard drains by itself, so
+ * senders are paused until it has. Data waiting for a client may never drain, so above the limit, the workers that hold
+ * more than their part close their worst connections.
  * Runs on: Kafka worker. Touches: connections, a timer.
  */
 import type { BrokerConfig } from '#core/base/config/broker-config.js'
 import type { BaseServices } from '#core/frontend/front-end-services.js'
 import type { KafkaConnection } from './connection.js'
 import { LargeRequests } from './large-requests.js'
+import type { Siblings } from './siblings/siblings.js'
+import { Ticket } from './siblings/ticket.js'
 import type { Account } from '#core/frontend/fair/account.js'
 
 const smallestFetchBytes = 64 * 1024
@@ -16,8 +19,10 @@ export const usualReadBytes = 2 << 20
 const minAgeMs = 100
 
 export class BufferBudget {
-  heldBytes = 0
-  readonly largeRequests = new LargeRequests(() => this.isCrowded)
+  /** On this thread. */
+  ownBytes = 0
+  readonly largeRequests: LargeRequests
+  private readonly siblings: Siblings
   private readonly config: BrokerConfig
   private readonly services: BaseServices
   private readonly connections: ReadonlySet<KafkaConnection>
@@ -27,10 +32,21 @@ export class BufferBudget {
   private resumed: KafkaConnection | undefined
   private isEvicting = false
 
-  constructor(config: BrokerConfig, services: BaseServices, connections: ReadonlySet<KafkaConnection>) {
+  constructor(
+    config: BrokerConfig,
+    services: BaseServices,
+    connections: ReadonlySet<KafkaConnection>,
+    siblings: Siblings,
+  ) {
+    this.siblings = siblings
+    this.largeRequests = new LargeRequests(() => this.isCrowded, new Ticket(siblings))
     this.config = config
     this.services = services
     this.connections = connections
+  }
+
+  private get heldBytes(): number {
+    return this.siblings.exist ? 1024 * this.siblings.board.sum('heldKiB') : this.ownBytes
   }
 
   /** Responses shrink long before the limit, so slow consumers alone don't reach it. */
@@ -70,10 +86,21 @@ export class BufferBudget {
   }
 
   add(differenceBytes: number): void {
-    this.heldBytes += differenceBytes
-    if (this.heldBytes <= this.config.maxKafkaBufferBytes || this.isEvicting) return
+    if (differenceBytes === 0) return
+    this.ownBytes += differenceBytes
+    if (this.siblings.exist) this.siblings.board.set(this.siblings.thread, 'heldKiB', this.ownBytes / 1024)
+    this.review()
+  }
+
+  /** Call it now and then, because the other workers may have taken the rest of the memory. */
+  review(): void {
+    if (!this.isOver(this.config.maxKafkaBufferBytes) || this.isEvicting) return
     this.isEvicting = true
     queueMicrotask(() => this.evict())
+  }
+
+  private isOver(limitBytes: number): boolean {
+    return this.ownBytes > limitBytes / this.siblings.board.threadCount && this.heldBytes > limitBytes
   }
 
   /** The remaining memory must hold one more request of the largest size, plus all other traffic. */
@@ -115,7 +142,7 @@ export class BufferBudget {
     const nowMs = performance.now()
     const burdenOf = (one: KafkaConnection): number => one.heldBytes * (nowMs - one.progressMs + minAgeMs)
     for (const worst of [...this.connections].sort((one, other) => burdenOf(other) - burdenOf(one))) {
-      if (this.heldBytes <= (limit * 7) / 8) break
+      if (!this.isOver((limit * 7) / 8)) break
       worst.drop('memory', `it holds ${worst.heldBytes} bytes, and maxKafkaBufferBytes (${limit}) is used up`)
     }
     this.isEvicting = false

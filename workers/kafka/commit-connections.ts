@@ -7,6 +7,7 @@
  */
 import { createHash } from 'node:crypto'
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
+import type { Siblings } from './siblings/siblings.js'
 
 export interface CommitConnection {
   readonly principal: { readonly name: string }
@@ -24,19 +25,33 @@ export class CommitConnections {
   private readonly byMember = new Map<string, CommitConnection>()
   /** The members of each connection, least recent first. */
   private readonly membersOf = new Map<CommitConnection, Set<string>>()
+  private readonly siblings: Pick<Siblings, 'ask'> | undefined
 
-  /** Call it before the commit is stored. */
-  commits(connection: CommitConnection, group: string, memberId: string): void {
+  constructor(siblings?: Pick<Siblings, 'ask'>) {
+    this.siblings = siblings
+  }
+
+  /** Await it before the commit is stored. */
+  commits(connection: CommitConnection, group: string, memberId: string): Promise<void> | undefined {
     // Consumers that assign their own partitions have no member id, so nothing identifies them.
-    if (memberId === '') return
+    if (memberId === '') return undefined
     // A digest, because the client chooses the length of these names.
     const names = JSON.stringify([connection.principal.name, group, memberId])
     const member = createHash('sha256').update(names).digest('base64')
-    const previous = this.byMember.get(member)
-    if (previous !== undefined) this.membersOf.get(previous)!.delete(member)
+    const isKnown = this.byMember.get(member) === connection
+    const { openedMs } = connection
+    this.moved(member, openedMs)
     this.remember(connection, member)
-    if (previous === undefined || previous.isKeptWaiting) return
-    if (previous.progressMs + answerTravelMs < connection.openedMs) previous.close()
+    return isKnown ? undefined : this.siblings?.ask({ kind: 'commits', member, openedMs })
+  }
+
+  /** Call it when the member commits on a connection from that time. The threads of a process share their clock. */
+  moved(member: string, openedMs: number): void {
+    const previous = this.byMember.get(member)
+    if (previous === undefined) return
+    this.byMember.delete(member)
+    this.membersOf.get(previous)!.delete(member)
+    if (!previous.isKeptWaiting && previous.progressMs + answerTravelMs < openedMs) previous.close()
   }
 
   /** Call it when the connection has closed. */

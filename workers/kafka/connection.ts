@@ -53,8 +53,6 @@ const leaderlessWithRecordsMs = 10_000
 const listedCharacters = 200
 const noSubscriptions: ListedConnection['subscriptions'] = new Map()
 
-let lastConnectionId = 0
-
 export class KafkaConnection implements KafkaCaller, Connection {
   readonly listener: Origin['listener']
   readonly remoteAddress: string
@@ -74,7 +72,7 @@ export class KafkaConnection implements KafkaCaller, Connection {
   progressMs = performance.now()
   readonly traffic = new ConnectionTraffic(this.progressMs)
   readonly openedMs = this.progressMs
-  private readonly connectionId = (lastConnectionId = (lastConnectionId + 1) >>> 0)
+  private readonly connectionId: number
   private known: { readonly principal: Principal; readonly account: Account } | undefined
   clientId = ''
   private ownQuota: KafkaQuota | undefined
@@ -103,6 +101,7 @@ export class KafkaConnection implements KafkaCaller, Connection {
   constructor(broker: KafkaThread, socket: Socket, origin: Origin) {
     this.broker = broker
     this.socket = socket
+    this.connectionId = broker.newConnectionId()
     this.listener = origin.listener
     this.remoteAddress = origin.remoteAddress
     this.readAhead = new ReadAhead(broker.router.blocks, () => this.countMemory())
@@ -209,8 +208,8 @@ export class KafkaConnection implements KafkaCaller, Connection {
     this.fetchSession = session
   }
 
-  commitsAs(group: string, memberId: string): void {
-    this.broker.commitConnections.commits(this, group, memberId)
+  commitsAs(group: string, memberId: string): Promise<void> | undefined {
+    return this.broker.commitConnections.commits(this, group, memberId)
   }
 
   private receive(chunk: Uint8Array): void {
@@ -270,7 +269,7 @@ export class KafkaConnection implements KafkaCaller, Connection {
       if (!this.hasTurn()) return true
       largeRequests.delete(this)
       const { nextLength } = frames
-      if (isProduce) this.broker.lender.writers.wrote(this.account.name, nextLength)
+      if (isProduce) this.broker.writers.wrote(this.account.name, nextLength)
       if (!isProduce || !this.startOnLane()) this.startInHandler(isProduce)
       this.broker.router.turns.reserve(transportMs + nextLength * receiveMsPerByte)
     }

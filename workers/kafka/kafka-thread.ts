@@ -2,11 +2,12 @@
  * Puts the Kafka listener together: its sockets, its buffers and its addresses, on top of FrontEndThread.
  * Runs on: Kafka worker. Touches: sockets.
  */
+import type { Socket } from 'node:net'
 import { kafkaWaitingBytes } from '#core/base/config/broker-config.js'
 import type { TokenTable } from '#core/frontend/auth/token-table.js'
 import { partitionInfoOf } from '#core/frontend/requests/partition-leaders.js'
 import { advertisedAddresses } from '#core/frontend/workers/advertised.js'
-import type { FrontEndTls } from '#core/frontend/workers/front-end-messages.js'
+import type { FrontEndTls, ToFrontEnd } from '#core/frontend/workers/front-end-messages.js'
 import type { KafkaListening, KafkaSettings } from '#core/frontend/workers/kafka-messages.js'
 import type { PartitionPlace } from '#core/cluster/metadata/metadata-image.js'
 import type { LoanEnd } from '#core/threads/mailbox/socket-loans.js'
@@ -24,17 +25,24 @@ import { SocketLender } from './lane/socket-lender.js'
 import { BufferBudget } from './buffer-budget.js'
 import { Servers } from './servers.js'
 import { ShareSessions } from './share/share-sessions.js'
+import { BusyWriters } from './siblings/busy-writers.js'
+import { SiblingCounts } from './siblings/sibling-counts.js'
+import { type Envelope, Siblings } from './siblings/siblings.js'
 
 export class KafkaThread extends FrontEndThread<KafkaConnection, KafkaCluster, KafkaMetrics> implements KafkaBroker {
   readonly settings: KafkaSettings
   readonly credentials: Credentials = new Credentials(this.authenticator, this.tokens)
-  readonly commitConnections = new CommitConnections()
+  readonly siblings: Siblings
+  readonly counts: SiblingCounts
+  readonly writers = new BusyWriters()
+  readonly commitConnections: CommitConnections
   readonly shareSessions: ShareSessions = new ShareSessions(this)
   readonly bufferBudget: BufferBudget
   readonly watch: PartitionWatch
   readonly lane = new ProduceLane()
   readonly lender: SocketLender
   private readonly servers: Servers
+  private connectionCount = 0
 
   constructor(settings: KafkaSettings, main: MainPort) {
     const { config } = settings
@@ -52,13 +60,18 @@ export class KafkaThread extends FrontEndThread<KafkaConnection, KafkaCluster, K
       },
     })
     this.settings = settings
-    this.bufferBudget = new BufferBudget(config, this.services, this.connections.all)
+    this.siblings = new Siblings(settings, main)
+    this.bufferBudget = new BufferBudget(config, this.services, this.connections.all, this.siblings)
+    this.counts = new SiblingCounts(this.siblings)
+    this.commitConnections = new CommitConnections(this.siblings)
+    if (this.siblings.exist) this.connections.shareLimits(this.counts)
     this.watch = new PartitionWatch(this.router, () => this.image())
     this.lender = new SocketLender(this, main)
     this.servers = new Servers({
       host: config.host,
       tls: settings.tls,
       maxHandshakes: this.maxUnauthenticated,
+      passOn: (socket, listener) => this.siblings.passOn(socket, listener) || (this.siblings.watch(socket), false),
       accept: (socket, origin) => this.connections.add(new KafkaConnection(this, socket, origin)),
       refused: (address, why) => this.connections.logRefusal('TLS', address, why),
     })
@@ -69,11 +82,35 @@ export class KafkaThread extends FrontEndThread<KafkaConnection, KafkaCluster, K
     return this.cluster.nodeOf(partitionInfoOf(this.cluster, topic, partition).leader, caller)
   }
 
+  /** No two threads have the same id. */
+  newConnectionId(): number {
+    return (this.connectionCount++ * this.siblings.board.threadCount + this.siblings.thread + 1) >>> 0
+  }
+
+  protected override fromSibling({ from, ...message }: Extract<ToFrontEnd, { kind: 'sibling' }>): void {
+    // Only Siblings sends these, and main passes them on unchanged.
+    const [news, socket] = [message.news as Envelope, message.socket as Socket]
+    if (news.kind === 'socket') {
+      this.siblings.watch(socket)
+      if (this.isStopping) socket.destroy()
+      else this.servers.adopt(socket, news.listener)
+    } else if (news.kind === 'started') {
+      this.counts.started(from)
+      this.writers.receive(from, [])
+    } else if (news.kind === 'counts') this.counts.receive(from, news.counts)
+    else if (news.kind === 'busy') this.writers.receive(from, news.users)
+    else if (news.kind === 'commits') this.commitConnections.moved(news.member, news.openedMs)
+    const acting = news.kind === 'shares' ? this.shareSessions.replaced(news.member) : undefined
+    if (acting === undefined) this.siblings.received(news, from)
+    else void acting.then(() => this.siblings.received(news, from))
+  }
+
   protected async listen(): Promise<KafkaListening> {
     this.cluster.advertise(advertisedAddresses(this.config, this.settings.ports), this.settings.ports)
-    const ports = await this.servers.listen(this.settings.ports)
+    const ports = this.siblings.thread === 0 ? await this.servers.listen(this.settings.ports) : this.settings.ports
     const addresses = advertisedAddresses(this.config, ports)
     this.cluster.advertise(addresses, ports)
+    this.siblings.start()
     return { ports, addresses }
   }
 
@@ -96,8 +133,20 @@ export class KafkaThread extends FrontEndThread<KafkaConnection, KafkaCluster, K
   }
 
   protected publishMetrics(): void {
+    const users = this.writers.review()
+    if (users !== undefined) this.siblings.send({ kind: 'busy', users })
+    if (this.siblings.exist) this.reviewShares()
     this.lender.review()
-    this.metrics.publish(this.connections.all.size, this.lender.count, this.bufferBudget.heldBytes)
+    this.metrics.publish(this.connections.all.size, this.lender.count, this.bufferBudget.ownBytes)
+  }
+
+  private reviewShares(): void {
+    const { accounts } = this.services
+    const { spreads, part } = this.writers.divide(accounts.weightOf)
+    accounts.spread(spreads)
+    for (const proxy of this.router.proxies) proxy.shareWindow(part)
+    this.siblings.review()
+    this.bufferBudget.review()
   }
 
   protected override review(): void {

@@ -1,5 +1,5 @@
 /**
- * The listening sockets, with or without TLS.
+ * The listening sockets, and the beginning of a connection with or without TLS.
  * Runs on: Kafka worker. Touches: sockets.
  */
 import { once } from 'node:events'
@@ -24,11 +24,13 @@ interface ServersOptions {
   readonly host: string
   readonly tls: FrontEndTls | undefined
   readonly maxHandshakes: number
+  /** Returns true if another thread has taken the new socket. */
+  passOn(socket: Socket, listener: ListenerName): boolean
   accept(socket: Socket, origin: Origin): void
   refused(address: string, why: string): void
 }
 
-const socketOptions = { noDelay: true, keepAlive: true, keepAliveInitialDelay: 60_000 }
+const socketOptions = { noDelay: true, keepAlive: true, keepAliveInitialDelay: 60_000, pauseOnConnect: true }
 const settingNames = { internal: 'kafkaPort', external: 'kafkaExternalPort' }
 /** Large, because after a restart all clients reconnect at once. */
 const backlog = 4096
@@ -37,14 +39,17 @@ export class Servers {
   /** If false, new connections are reset. Nothing else makes kafkajs try the next address in its list. */
   isOpen = true
   private readonly options: ServersOptions
-  private readonly servers: Readonly<Record<ListenerName, Server>>
+  private readonly listening: Server[] = []
+  /** They don't listen, and get their sockets from `adopt`. */
+  private readonly tlsServers: Readonly<Record<ListenerName, TlsServer>> | undefined
   private readonly handshakes = new UnauthenticatedConnections<Socket>()
   /** Keyed by both ends of the connection, because TLS wraps the original socket in another. */
   private readonly onHandshakeEnd = new Map<string, () => void>()
 
   constructor(options: ServersOptions) {
     this.options = options
-    this.servers = { internal: this.create('internal'), external: this.create('external') }
+    const { tls } = options
+    this.tlsServers = tls && { internal: this.createTls(tls, 'internal'), external: this.createTls(tls, 'external') }
   }
 
   /** Returns the ports that were taken. Throws ADDRESS_IN_USE. */
@@ -53,19 +58,29 @@ export class Servers {
   }
 
   replaceTls(tls: FrontEndTls): void {
-    for (const server of Object.values(this.servers)) {
-      if (server instanceof TlsServer) server.setSecureContext(contextOf(tls))
-    }
+    for (const server of Object.values(this.tlsServers ?? {})) server.setSecureContext(contextOf(tls))
   }
 
   close(): void {
-    for (const server of Object.values(this.servers)) server.close()
+    for (const server of this.listening) server.close()
+  }
+
+  /** Takes a socket that nobody has read yet. */
+  adopt(socket: Socket, listener: ListenerName): void {
+    if (!this.isOpen) return void socket.resetAndDestroy()
+    if (this.tlsServers === undefined) {
+      this.options.accept(socket, { listener, remoteAddress: addressOf(socket) })
+      return void socket.resume()
+    }
+    this.tlsServers[listener].emit('connection', socket)
+    this.beginHandshake(socket)
   }
 
   private async open(listener: ListenerName, port: number): Promise<number> {
     if (port < 0) return port
-    const { host, refused } = this.options
-    const server = this.servers[listener].listen({ host, port, backlog, exclusive: true })
+    const { host, refused, passOn } = this.options
+    const server = createServer(socketOptions, (socket) => passOn(socket, listener) || this.adopt(socket, listener))
+    this.listening.push(server.listen({ host, port, backlog, exclusive: true }))
     await once(server, 'listening').catch(({ code }: NodeJS.ErrnoException) => {
       const setting = settingNames[listener]
       const why = code === 'EADDRINUSE' ? 'is already in use' : `can't be opened (${code})`
@@ -76,25 +91,16 @@ export class Servers {
     return (server.address() as AddressInfo).port
   }
 
-  private create(listener: ListenerName): Server {
-    const { tls, accept, refused } = this.options
-    if (tls === undefined) {
-      return createServer(socketOptions, (socket) =>
-        this.isOpen ? accept(socket, { listener, remoteAddress: addressOf(socket) }) : socket.resetAndDestroy(),
-      )
-    }
+  private createTls(tls: FrontEndTls, listener: ListenerName): TlsServer {
+    const { accept, refused } = this.options
     const rules = { requestCert: tls.ca !== undefined, handshakeTimeout: fixedLimits.helloTimeoutMs }
-    const server = new TlsServer(
-      { ...socketOptions, ...contextOf(tls), ...rules, ALPNCallback: protocolFor },
-      (socket) => {
-        this.onHandshakeEnd.get(keyOf(socket))?.()
-        const name: unknown = socket.authorized ? socket.getPeerCertificate().subject?.CN : undefined
-        const certificateName = typeof name === 'string' ? name : undefined
-        socket.disableRenegotiation()
-        accept(socket, { listener, remoteAddress: addressOf(socket), certificateName })
-      },
-    )
-    server.on('connection', (socket: Socket) => (this.isOpen ? this.beginHandshake(socket) : socket.resetAndDestroy()))
+    const server = new TlsServer({ ...contextOf(tls), ...rules, ALPNCallback: protocolFor }, (socket) => {
+      this.onHandshakeEnd.get(keyOf(socket))?.()
+      const name: unknown = socket.authorized ? socket.getPeerCertificate().subject?.CN : undefined
+      const certificateName = typeof name === 'string' ? name : undefined
+      socket.disableRenegotiation()
+      accept(socket, { listener, remoteAddress: addressOf(socket), certificateName })
+    })
     return server.on('tlsClientError', ({ code, message }: NodeJS.ErrnoException, socket) => {
       const hint = /UNKNOWN_CA|CERTIFICATE/.test(code ?? '')
         ? "Check the certificates, and that the client trusts the broker's authority"

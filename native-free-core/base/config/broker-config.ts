@@ -150,6 +150,8 @@ export const brokerConfigTable = {
     'Serve the console, a web page with topics and live records, at the broker\'s own address.', whileRunning),
   shards: integerRow(0, 0, 64, 'count',
     'The number of shards: threads that store partitions. 0 takes one less than the available cores, up to 8.'),
+  networkThreads: integerRow(0, 0, 16, 'count',
+    "The threads that serve Kafka's clients. 0 takes one for every four available cores, up to 4."),
   shardHeapBytes: integerRow(512 * MiB, 64 * MiB, 64 * GiB, 'bytes',
     'The JavaScript heap of each shard, besides journals and rings. It limits how many partitions and producers a '
     + 'shard can hold; see docs/reference/limits.md.'),

@@ -25,7 +25,16 @@ interface Admitted {
   readonly holder: string
 }
 
+/** The counts of the listener's other threads. A key stands for all connections, a principal or a network. */
+export interface SharedCounts {
+  add(key: string, difference: number): void
+  elsewhere(key: string): number
+}
+
+const keysOf = (principal: string, network: string) => ['', `principal ${principal}`, `network ${network}`] as const
+
 export class ConnectionLimits<Connection> {
+  shared: SharedCounts | undefined
   /** The broker's configuration, which may change. */
   private readonly limits: ConnectionLimitOptions
   /** The most connections that leave enough file descriptors for everything else. */
@@ -64,13 +73,16 @@ export class ConnectionLimits<Connection> {
     add(this.byHolder, holder, 1)
     add(this.byPrincipal, principal.name, 1)
     add(this.byNetwork, network, 1)
+    if (this.shared !== undefined) for (const key of keysOf(principal.name, network)) this.shared.add(key, 1)
     return undefined
   }
 
   private refusalOf(principal: Principal, address: string, network: string): StreamBusError | undefined {
     const maxConnections = Math.min(this.limits.maxConnections, this.byOpenFiles)
     const isKnownAdmin = principal.isAdmin && principal !== anonymous
-    const open = this.admitted.size
+    const [others = 0, principalsOthers = 0, networksOthers = 0] =
+      this.shared === undefined ? [] : keysOf(principal.name, network).map((key) => this.shared!.elsewhere(key))
+    const open = this.admitted.size + others
     if (open >= maxConnections + (isKnownAdmin ? fixedLimits.adminConnections : 0)) {
       return tooMany(`${open} connections are open`, maxConnections === this.byOpenFiles ? openFiles : 'maxConnections')
     }
@@ -83,15 +95,16 @@ export class ConnectionLimits<Connection> {
       })
     }
     const half = Math.ceil(maxConnections / 2)
-    const ofPrincipal = this.byPrincipal.get(principal.name) ?? 0
+    const ownCount = this.byPrincipal.get(principal.name) ?? 0
+    const ofPrincipal = ownCount + principalsOthers
     if (principal !== anonymous && ofPrincipal >= (this.limits.maxConnectionsPerPrincipal || half)) {
       return tooMany(`${principal.name} has ${ofPrincipal} open connections`, 'maxConnectionsPerPrincipal')
     }
-    const ofNetwork = this.byNetwork.get(network) ?? 0
+    const ofNetwork = (this.byNetwork.get(network) ?? 0) + networksOthers
     if (!isLoopbackAddress(address) && ofNetwork >= (this.limits.maxConnectionsPerAddress || half)) {
       return tooMany(`${address} has ${ofNetwork} open connections`, 'maxConnectionsPerAddress')
     }
-    return principal === anonymous ? undefined : this.quotas?.().connectionRefusal(principal.name, ofPrincipal)
+    return principal === anonymous ? undefined : this.quotas?.().connectionRefusal(principal.name, ownCount)
   }
 
   /** What the principal's connections use, for the limits that they share. */
@@ -110,6 +123,8 @@ export class ConnectionLimits<Connection> {
     if (!this.byPrincipal.has(admitted.principal)) this.usages.delete(admitted.principal)
     add(this.byNetwork, admitted.network, -1)
     add(this.byHolder, admitted.holder, -1)
+    if (this.shared !== undefined)
+      for (const key of keysOf(admitted.principal, admitted.network)) this.shared.add(key, -1)
   }
 }
 

@@ -4,7 +4,7 @@
  * Runs on: front-end threads. Touches: the connections that have to go, metrics, logs.
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
-import { type ConnectionLimitOptions, ConnectionLimits } from './connection-limits.js'
+import { type ConnectionLimitOptions, ConnectionLimits, type SharedCounts } from './connection-limits.js'
 import type { AuditSink } from '../auth/audit.js'
 import type { FrontEndMetrics, RefusalReason } from '../figures/front-end-metrics.js'
 import { UnauthenticatedConnections } from './unauthenticated-connections.js'
@@ -53,6 +53,10 @@ export class Connections<Of extends Connection> {
 
   get all(): ReadonlySet<Of> {
     return this.open
+  }
+
+  shareLimits(counts: SharedCounts): void {
+    this.connectionLimits.shared = counts
   }
 
   get countsByPrincipal(): ReadonlyMap<string, number> {

@@ -13,6 +13,8 @@ export class Accounts {
   readonly strangers = new Account(nobody.name)
   /** Asked whenever a principal's account is looked up. */
   weightOf: (name: string) => number = () => 1
+  /** For each principal that is busy on several threads of a listener, their number. Its weight is divided by it. */
+  private spreads: ReadonlyMap<string, number> = new Map()
   private readonly principals = new Map<string, Account>()
   private readonly holders = new Map<string, Account>()
   private readonly addresses = new Map<string, Account>()
@@ -29,8 +31,14 @@ export class Accounts {
 
   named(name: string): Account {
     const account = accountIn(this.principals, name, undefined)
-    account.weight = this.weightOf(name)
+    account.weight = this.weightOf(name) / (this.spreads.get(name) ?? 1)
     return account
+  }
+
+  spread(spreads: ReadonlyMap<string, number>): void {
+    const names = [...this.spreads.keys(), ...spreads.keys()]
+    this.spreads = spreads
+    for (const name of names) if (this.principals.has(name)) this.named(name)
   }
 
   /** For a worker that has no clients of its own, and works for main's. */

@@ -30,13 +30,13 @@ export class Bucket {
   value: number
   /** The size of the latest pieces, for a client that has no history of its own. */
   usualAmount = 0
-  /** What the broker's other front end hasn't been debited yet. */
+  /** What the broker's other front ends haven't been debited yet. */
   unreported = 0
   private readonly host: BucketHost
   private readonly waiters = new Set<BucketWaiter>()
   private balance: number
-  /** What the other front end has spent. It takes at most half of the refill, so that neither starves the other. */
-  private otherDebt = 0
+  /** What each other front end has spent. Each takes at most an equal part of the refill, so that none is starved. */
+  private readonly otherDebts = new Map<number, number>()
   private refilledMs: number
   private isSleeping = false
 
@@ -67,7 +67,8 @@ export class Bucket {
   debtMs(): number {
     if (this.balance < 0) this.refill()
     const debt = Math.max(0, -this.balance)
-    return (debt + Math.min(debt, this.otherDebt)) / this.perMs
+    if (debt === 0) return 0
+    return [...this.otherDebts.values()].reduce((sum, other) => sum + Math.min(debt, other), debt) / this.perMs
   }
 
   /** A negative amount is a refund. */
@@ -78,12 +79,11 @@ export class Bucket {
     if (this.key === 'request_percentage') this.balance = Math.max(this.balance, -quotaLimits.timeDebtMs * this.perMs)
   }
 
-  /** Like `spend`, for work on the other front end. */
-  debit(amount: number): void {
+  /** Like `spend`, for work on another front end. */
+  debit(amount: number, from: number): void {
     this.refill()
-    this.otherDebt += amount
-    if (this.key === 'request_percentage')
-      this.otherDebt = Math.min(this.otherDebt, quotaLimits.timeDebtMs * this.perMs)
+    const maxDebt = this.key === 'request_percentage' ? quotaLimits.timeDebtMs * this.perMs : Number.POSITIVE_INFINITY
+    this.otherDebts.set(from, Math.min(maxDebt, (this.otherDebts.get(from) ?? 0) + amount))
   }
 
   add(waiter: BucketWaiter): void {
@@ -103,11 +103,24 @@ export class Bucket {
 
   private refill(): void {
     const nowMs = this.host.loop.nowMs()
-    const gain = (nowMs - this.refilledMs) * this.perMs
-    const repaid = Math.min(this.otherDebt, Math.max(gain / 2, this.balance + gain))
-    this.otherDebt -= repaid
-    this.balance = Math.min(1000 * this.perMs, this.balance + gain - repaid)
+    let gain = (nowMs - this.refilledMs) * this.perMs
+    if (this.otherDebts.size > 0) gain = this.repayOthers(gain)
+    this.balance = Math.min(1000 * this.perMs, this.balance + gain)
     this.refilledMs = nowMs
+  }
+
+  /** Returns what is left of the gain, which is negative if savings were used. The smallest debts go first. */
+  private repayOthers(gain: number): number {
+    let left = gain
+    const debts = [...this.otherDebts].sort(([, one], [, other]) => one - other)
+    for (const [index, [from, debt]] of debts.entries()) {
+      const otherCount = debts.length - index
+      const repaid = Math.min(debt, Math.max(left / (otherCount + 1), (this.balance + left) / otherCount))
+      left -= repaid
+      if (repaid === debt) this.otherDebts.delete(from)
+      else this.otherDebts.set(from, debt - repaid)
+    }
+    return left
   }
 
   private sleep(): void {

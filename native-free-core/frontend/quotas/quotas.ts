@@ -1,5 +1,5 @@
 /**
- * A front end's buckets, kept in step with the rows of quotas and with the broker's other front end.
+ * A front end's buckets, kept in step with the rows of quotas and with the broker's other front ends.
  * Runs on: front-end threads, one for each. Touches: the accounts' weights.
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
@@ -10,7 +10,7 @@ import { Bucket, type BucketHost } from './bucket.js'
 import { quotaLimits } from './quota-limits.js'
 import { matchingRows, type QuotaTable, type RateKey } from './quota-rules.js'
 
-/** What main and the Kafka worker send each other while there are quotas. */
+/** What main and the Kafka workers send each other while there are quotas. */
 export interface QuotaReport {
   readonly spent: readonly (readonly [id: string, key: RateKey, rowKey: string, amount: number])[]
   /** The open connections of each user. */
@@ -31,7 +31,8 @@ export class Quotas implements BucketHost {
   private readonly buckets = new Map<string, Bucket>()
   private readonly byClient = new Map<string, readonly Bucket[]>()
   private readonly byUser = new Map<string, readonly QuotaRow[]>()
-  private otherConnections: QuotaReport['connections'] = new Map()
+  /** By source. */
+  private readonly otherConnections = new Map<number, QuotaReport['connections']>()
   private version = 0
   private expiredMs = 0
 
@@ -75,7 +76,7 @@ export class Quotas implements BucketHost {
   /** `ownCount` is the number of the user's connections to this thread. */
   connectionRefusal(user: string, ownCount: number): StreamBusError | undefined {
     const limit = this.limitOf(user, 'connections')
-    const count = ownCount + (this.otherConnections.get(user) ?? 0)
+    const count = [...this.otherConnections.values()].reduce((sum, counts) => sum + (counts.get(user) ?? 0), ownCount)
     if (limit === undefined || count < limit) return undefined
     const what = `${user} has ${count} open connections to this broker; its quota allows ${limit}`
     const remedy = 'Close some, or ask an admin to raise it with `streambus quota set --connections`.'
@@ -101,7 +102,8 @@ export class Quotas implements BucketHost {
       if (value === undefined) this.buckets.delete(id)
       else bucket.value = value
     }
-    for (const account of this.accounts.values()) account.weight = this.accounts.weightOf(account.name)
+    // Looking an account up renews its weight.
+    for (const account of this.accounts.values()) this.accounts.named(account.name)
     this.loop.nextTurn(() => {
       for (const bucket of before) bucket.resumeAll()
     })
@@ -125,11 +127,12 @@ export class Quotas implements BucketHost {
     return { spent, connections }
   }
 
-  receive({ spent, connections }: QuotaReport): void {
+  /** `from` tells the other front ends apart. */
+  receive({ spent, connections }: QuotaReport, from = 0): void {
     this.refresh()
-    this.otherConnections = connections
+    this.otherConnections.set(from, connections)
     for (const [id, key, rowKey, amount] of spent) {
-      if (this.hasRoomFor(id)) this.bucketAt(id, key, rowKey)?.debit(amount)
+      if (this.hasRoomFor(id)) this.bucketAt(id, key, rowKey)?.debit(amount, from)
     }
   }
 

@@ -54,6 +54,8 @@ export function estimateMsOf(type: number, bodyBytes: number): number {
 }
 
 export class RingWindow {
+  /** Less than `windowMs` while the threads of a listener divide one window. */
+  sizeMs = windowMs
   private readonly ring: RingProducer
   private readonly charge: (account: Account, costMs: number) => void
   private readonly uses = new WeakMap<Account, Use>()
@@ -71,10 +73,10 @@ export class RingWindow {
 
   /** The last request may exceed the window, so none is too large. */
   hasRoom(account: Account, type: number, estimateMs: number, nowMs: number): boolean {
-    if (this.underWayMs < windowMs) return true
+    if (this.underWayMs < this.sizeMs) return true
     this.review(nowMs)
     const use = this.useOf(account)
-    if (this.underWayMs < windowMs || use.underWayMs + expectedMs(use, type, estimateMs) <= allowanceMs) return true
+    if (this.underWayMs < this.sizeMs || use.underWayMs + expectedMs(use, type, estimateMs) <= allowanceMs) return true
     return this.firstUnread !== undefined && nowMs - this.progressMs >= stalledMs
   }
 

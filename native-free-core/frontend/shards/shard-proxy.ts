@@ -156,6 +156,11 @@ export class ShardProxy {
     return this.reserveLimit / 2
   }
 
+  /** Takes this part of the window, from 0 to 1. */
+  shareWindow(part: number): void {
+    this.window.sizeMs = part * windowMs
+  }
+
   get hasWaiting(): boolean {
     return !this.gate.isEmpty
   }

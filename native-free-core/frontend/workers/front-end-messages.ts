@@ -47,6 +47,8 @@ export interface FrontEndSettings<View extends ClusterView = ClusterView> {
   /** Absolute. */
   readonly dataFolder: string
   readonly maxSockets: number
+  /** How many threads share the listener's limits. The default is 1. */
+  readonly threadCount?: number
   readonly image: SharedArrayBuffer
   /** Undefined on a standalone broker. */
   readonly view: View | undefined
@@ -85,7 +87,8 @@ export type ToFrontEnd =
   | { readonly kind: 'answer'; readonly id: number; readonly value: MainCallResult }
   | ({ readonly kind: 'refusal'; readonly id: number; readonly code: number; readonly message: string } & ReasonFields)
   | { readonly kind: 'connections'; readonly id: number; readonly search: ConnectionSearch }
-  | { readonly kind: 'quotas'; readonly report: QuotaReport }
+  | { readonly kind: 'quotas'; readonly from: number; readonly report: QuotaReport }
+  | { readonly kind: 'sibling'; readonly from: number; readonly news: unknown; readonly socket?: object | undefined }
   | { readonly kind: 'report-traffic' }
   | LoanEnd
   | { readonly kind: 'stop' }
@@ -109,6 +112,8 @@ export type FromFrontEnd<Listening = unknown> =
   | { readonly kind: 'connections'; readonly id: number; readonly found: ConnectionsFound }
   /** Four times a second while there are quotas. Main answers with its own report. */
   | { readonly kind: 'quotas'; readonly report: QuotaReport }
+  /** For one other thread of the same listener, or for all. Main passes it on, and `socket` moves with it. */
+  | { readonly kind: 'sibling'; readonly to?: number | undefined; readonly news: unknown; readonly socket?: object }
   | { readonly kind: 'lend'; readonly loan: SocketLoan }
   | { readonly kind: 'stopped' }
   | { readonly kind: 'traffic-reported' }

@@ -20,6 +20,10 @@ export interface KafkaClusterView extends ClusterView {
 
 export interface KafkaSettings extends FrontEndSettings<KafkaClusterView> {
   readonly ports: KafkaPorts
+  /** Thread 0 accepts all connections. */
+  readonly thread: number
+  /** The memory of the ThreadBoard. */
+  readonly board: SharedArrayBuffer
 }
 
 /** The ports that are open, and where clients are sent. */

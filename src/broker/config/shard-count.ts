@@ -12,6 +12,10 @@ export function defaultShardCount(allowedCores = availableParallelism()): number
   return Math.max(1, Math.min(maxShards, allowedCores - 1))
 }
 
+export function defaultNetworkThreads(allowedCores = availableParallelism()): number {
+  return Math.min(4, Math.ceil(allowedCores / 4))
+}
+
 /** Returns the cores that this process may run on, in order, or undefined if the system doesn't report them. */
 export function allowedCores(): number[] | undefined {
   const line = /^Cpus_allowed_list:\s*(.+)$/m.exec(readOrEmpty('/proc/self/status'))?.[1]

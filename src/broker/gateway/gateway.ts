@@ -303,8 +303,8 @@ export class Gateway {
   }
 
   /** Debits what a front end in a worker has used, and returns what this one has. */
-  exchangeQuotas(report: QuotaReport): QuotaReport {
-    this.services.quotas.receive(report)
+  exchangeQuotas(report: QuotaReport, from: number): QuotaReport {
+    this.services.quotas.receive(report, from)
     return this.services.quotas.takeReport(this.connections.countsByPrincipal)
   }
 

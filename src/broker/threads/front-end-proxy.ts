@@ -3,6 +3,7 @@
  * replaces it if it crashes or hangs. The worker holds only connections, so the broker keeps running meanwhile.
  * Runs on: main. Touches: the worker's port, a timer. The other side is in workers/shared/front-end.
  */
+import type { Socket } from 'node:net'
 import { setTimeout as delay } from 'node:timers/promises'
 import type { BrokerConfig } from '#core/base/config/broker-config.js'
 import { reasonFieldsOf } from '#core/base/errors/error-reasons.js'
@@ -11,6 +12,7 @@ import type { QuorumProgress } from '#core/cluster/quorum/quorum-progress.js'
 import { Principal } from '#core/frontend/auth/principal.js'
 import type { ClusterAccess } from '#core/frontend/cluster-access.js'
 import type { ConnectionSearch, ConnectionsFound } from '#core/frontend/figures/connection-list.js'
+import type { QuotaReport } from '#core/frontend/quotas/quotas.js'
 import { brokerCaller } from '#core/frontend/groups/broker-caller.js'
 import type {
   ClusterView,
@@ -54,6 +56,8 @@ export interface FrontEndProxyOptions {
   readonly file: string
   /** A thread that sends no sign of life for this long is replaced. */
   readonly stuckSeconds: number
+  /** The proxies of all threads of the listener, this one included. */
+  readonly siblings?: readonly FrontEndProxy[]
   /** Replaces the timer in tests. */
   readonly every?: typeof eventLoop.every | undefined
 }
@@ -91,6 +95,8 @@ export abstract class FrontEndProxy<Listening = unknown> {
 
   /** Called whenever a thread has begun to accept clients. */
   protected abstract onListening(listening: Listening): void
+
+  protected onEnded?(): void
 
   /** Called before a thread that has ended is replaced. */
   protected abstract onRestart(): void
@@ -184,6 +190,7 @@ export abstract class FrontEndProxy<Listening = unknown> {
 
   private ended(): void {
     this.worker = undefined
+    this.onEnded?.()
     this.onStopped?.()
     const message = `the ${this.options.name} thread ended before it listened`
     this.starting?.reject(new StreamBusError('UNKNOWN_SERVER_ERROR', message))
@@ -229,13 +236,39 @@ export abstract class FrontEndProxy<Listening = unknown> {
       case 'stopped':
         return this.onStopped?.()
       case 'quotas':
-        return this.post({ kind: 'quotas', report: gateway.exchangeQuotas(message.report) })
+        return this.shareQuotas(message.report)
+      case 'sibling':
+        return this.relay(message)
       case 'alive':
         gateway.services.usageBoard.add(message.usage)
         this.silentChecks = 0
         for (const [id, { records, bytes }] of message.reads) gateway.metrics.reads.add(id, records, bytes)
         gateway.metrics.writes.merge(message.writes)
         for (const [error, count] of message.refusedWrites) gateway.metrics.refusedWrite(error, count)
+    }
+  }
+
+  private get siblings(): readonly FrontEndProxy[] {
+    return this.options.siblings ?? [this]
+  }
+
+  /** Every thread learns what each of the others has used. Main is source 0. */
+  private shareQuotas(report: QuotaReport): void {
+    const from = 1 + this.siblings.indexOf(this)
+    const ofMain = this.host.gateway.exchangeQuotas(report, from)
+    for (const sibling of this.siblings) {
+      sibling.post({ kind: 'quotas', from: 0, report: ofMain })
+      if (sibling !== this) sibling.post({ kind: 'quotas', from, report })
+    }
+  }
+
+  private relay({ to, news, socket }: Extract<FromFrontEnd, { kind: 'sibling' }>): void {
+    const from = this.siblings.indexOf(this)
+    const moved = socket === undefined ? [] : [socket as Socket]
+    for (const [thread, { worker }] of this.siblings.entries()) {
+      if (thread === from || thread !== (to ?? thread)) continue
+      if (worker === undefined) moved[0]?.destroy()
+      else worker.post({ kind: 'sibling', from, news, socket } satisfies ToFrontEnd, moved)
     }
   }
 

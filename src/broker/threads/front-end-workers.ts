@@ -2,6 +2,7 @@
  * The front ends outside the main thread: their threads, their rings to the shards and the read worker, their metrics.
  * Runs on: main. Touches: worker threads, the shared memory that they are given.
  */
+import type { Transferable } from 'node:worker_threads'
 import {
   type BrokerConfig,
   readBlockBytes,
@@ -45,7 +46,8 @@ export interface FrontEndRings {
 
 /** The worker of a front end. */
 export interface FrontEndWorker {
-  post(message: unknown): void
+  /** The sockets of `moved` go to the worker. */
+  post(message: unknown, moved?: readonly object[]): void
   /** Passes one of the worker's sockets to a shard. The worker gets a LoanEnd. */
   lend(loan: SocketLoan): void
   /** Ends the thread, whatever it is doing. */
@@ -154,7 +156,9 @@ export class FrontEndWorkers {
       void worker.terminate()
     }
     const lend = (loan: SocketLoan): void => this.sockets.lend(channel.id, loan)
-    return { post: (message) => worker.postMessage(message), lend, close, kill: () => void worker.terminate() }
+    // Node's types don't list sockets as transferable yet.
+    const post: FrontEndWorker['post'] = (message, moved) => worker.postMessage(message, moved as Transferable[])
+    return { post, lend, close, kill: () => void worker.terminate() }
   }
 
   /** Call it once the front end's thread has exited. */

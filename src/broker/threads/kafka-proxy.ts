@@ -1,28 +1,50 @@
 /**
- * The main thread's proxy for the Kafka worker: its ports, its memory, and the addresses announced to other brokers.
+ * The main thread's proxy for one Kafka worker: its ports, its memory, and the addresses announced to other brokers.
  * Runs on: main, only with kafkaPort. Touches: the worker, through FrontEndProxy.
  */
-import { readBlockCount } from '#core/base/config/broker-config.js'
+import { type BrokerConfig, readBlockCount } from '#core/base/config/broker-config.js'
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import type { EventLoop } from '#core/frontend/event-loop.js'
 import { addressText } from '#core/frontend/workers/advertised.js'
 import type { FrontEndSettings } from '#core/frontend/workers/front-end-messages.js'
-import type { KafkaClusterView, KafkaListening, KafkaPorts } from '#core/frontend/workers/kafka-messages.js'
+import type {
+  KafkaClusterView,
+  KafkaListening,
+  KafkaPorts,
+  KafkaSettings,
+} from '#core/frontend/workers/kafka-messages.js'
+import { ThreadBoard } from '#core/frontend/workers/thread-board.js'
 import type { KafkaView } from '../cluster/kafka-view.js'
+import { defaultNetworkThreads } from '../config/shard-count.js'
 import { type FrontEndHost, FrontEndProxy } from './front-end-proxy.js'
 import type { FrontEndRings } from './front-end-workers.js'
+
+/** What the proxies of all Kafka workers share. */
+export interface KafkaListener {
+  readonly board: ThreadBoard
+  /** By thread. Each proxy adds itself. */
+  readonly proxies: KafkaProxy[]
+  ports: KafkaPorts
+}
+
+export function kafkaListenerOf({ networkThreads, kafkaPort, kafkaExternalPort }: BrokerConfig): KafkaListener {
+  const board = ThreadBoard.create(networkThreads || defaultNetworkThreads())
+  return { board, proxies: [], ports: { internal: kafkaPort, external: kafkaExternalPort } }
+}
 
 export class KafkaProxy extends FrontEndProxy<KafkaListening> {
   /** Where clients are sent, as HOST:PORT. The external address comes second. */
   addresses: readonly string[] = []
-  private ports: KafkaPorts
+  private readonly listener: KafkaListener
+  private readonly thread: number
   private view: KafkaView | undefined
 
   /** Tests pass `every` in place of the timer that checks the thread. */
-  constructor(host: FrontEndHost, every?: EventLoop['every']) {
-    super(host, { name: 'Kafka', file: 'kafka', stuckSeconds: fixedLimits.kafkaStuckSeconds, every })
-    const { kafkaPort, kafkaExternalPort } = host.broker.config
-    this.ports = { internal: kafkaPort, external: kafkaExternalPort }
+  constructor(host: FrontEndHost, listener: KafkaListener, every?: EventLoop['every']) {
+    const { proxies: siblings } = listener
+    super(host, { name: 'Kafka', file: 'kafka', stuckSeconds: fixedLimits.kafkaStuckSeconds, every, siblings })
+    this.listener = listener
+    this.thread = siblings.push(this) - 1
   }
 
   /** Throws ADDRESS_IN_USE, INVALID_CONFIG. */
@@ -46,8 +68,9 @@ export class KafkaProxy extends FrontEndProxy<KafkaListening> {
     }
   }
 
-  protected settingsOf(common: FrontEndSettings): FrontEndSettings & { readonly ports: KafkaPorts } {
-    return { ...common, ports: this.ports }
+  protected settingsOf(common: FrontEndSettings): FrontEndSettings & Omit<KafkaSettings, 'view'> {
+    const { ports, board } = this.listener
+    return { ...common, ports, thread: this.thread, threadCount: board.threadCount, board: board.memory }
   }
 
   protected override viewOf(): KafkaClusterView {
@@ -55,9 +78,14 @@ export class KafkaProxy extends FrontEndProxy<KafkaListening> {
   }
 
   protected onListening({ ports, addresses }: KafkaListening): void {
-    this.ports = ports
+    if (this.thread > 0) return
+    this.listener.ports = ports
     this.addresses = [addresses.internal, addresses.external ?? []].flat().map(addressText)
     this.host.control?.announceKafka(addresses)
+  }
+
+  protected override onEnded(): void {
+    this.listener.board.clear(this.thread)
   }
 
   protected onRestart(): void {

@@ -9,7 +9,7 @@ import { freePort } from '#src/tools/bench/free-port.js'
 import { seedOfRun, withSeedAsync } from '../../../bench/support/random.js'
 import { cutPower, startBrokerProcess } from '../../support/broker-processes.js'
 import { KafkaClient } from '../../support/kafka-client.js'
-import { batchOf, metricAt, valuesOf } from '../../support/kafka-fixture.js'
+import { batchOf, networkThreads, metricAt, valuesOf } from '../../support/kafka-fixture.js'
 import { hasLoans, onShards } from '../../support/kafka-lane.js'
 import { until } from '../../support/until.js'
 
@@ -29,7 +29,7 @@ describe("Kafka's producers on the shards' threads", () => {
       withSeedAsync(seedOfRun(), 'npm test -- test/slow/kafka/power-cuts.test.ts', async (random) => {
         const folder = mkdtempSync(`${tmpdir()}/streambus-lane-cut-`)
         const [dataFolder, kafkaPort] = [`${folder}/data`, await freePort()]
-        const options = { dataFolder, kafkaPort, shards, journalMemoryBytes: 16 << 20 }
+        const options = { dataFolder, kafkaPort, networkThreads, shards, journalMemoryBytes: 16 << 20 }
         const connect = () => KafkaClient.connect(`127.0.0.1:${kafkaPort}`)
         const acknowledged: { partition: number; baseOffset: number; value: string }[] = []
         const produce = async (client: KafkaClient): Promise<void> => {

@@ -33,7 +33,7 @@ describe("a Kafka producer's socket on a shard", () => {
   let fixture: KafkaFixture
   let root: KafkaClient
   let client: KafkaClient
-  let kafkaThread
+  const kafkaThreads = []
   const stalls = [0, 1].map(() => new Int32Array(new SharedArrayBuffer(4)))
   let topicCount = 0
   let topic: string
@@ -54,7 +54,7 @@ describe("a Kafka producer's socket on a shard", () => {
         return new Worker(stalling, { ...options, workerData, eval: true })
       }
       const worker = workersIn(findWorkers())(name, options)
-      if (name === 'kafka') kafkaThread = worker
+      if (name === 'kafka') kafkaThreads.push(worker)
       return worker
     }
     const sizes = { shards: 2, journalMemoryBytes: 16 << 20, maxSocketsPerShard: 2 }
@@ -222,7 +222,7 @@ describe("a Kafka producer's socket on a shard", () => {
   })
 
   it('ends with the Kafka thread, whose successor lends sockets again', async () => {
-    await kafkaThread.terminate()
+    await Promise.all(kafkaThreads.map((one) => one.terminate()))
     await until('it is closed', () =>
       send().then(
         () => false,

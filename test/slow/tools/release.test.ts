@@ -97,7 +97,9 @@ describe('.github/workflows/ci.yml', () => {
     const { run } = jobs
     expect(run.steps.at(-1)?.run).to.match(/^sudo .* \.ci\/run .*"\$PART"$/m)
     const line = run.steps.flatMap((step) => step.with?.['node-version'] ?? [])
-    expect(line.map((major) => `>=${Number(major)}`)).to.deep.equal([JSON.parse(readText('package.json')).engines.node])
+    expect(line.map((major) => `>=${Number(major)}`)).to.deep.equal([
+      JSON.parse(readText('package.json')).engines.node.split('.')[0],
+    ])
   })
 
   it('uses only actions that can not change', () => {

@@ -150,7 +150,7 @@ describe("the gate of a shard's ring", () => {
   it("pauses only the Kafka connections of the account that has filled the shards' memory", () => {
     const router = { proxies: [ring.proxy], waitingBudget: ring.budget }
     const services = { packed: { waitingBytesOf: () => 0 }, context: { router } }
-    const buffers = new BufferBudget({ maxInFlightBytes: 4 << 20 }, services, new Set())
+    const buffers = new BufferBudget({ maxInFlightBytes: 4 << 20 }, services, new Set(), {})
     while (buffers.admits(noisy)) ring.produce(noisy, 1)
     const areAdmitted = [buffers.admits(quiet), buffers.admits(noisy)]
     for (const sender of [noisy, quiet]) buffers.delete(sender)

@@ -31,50 +31,50 @@ describe("the connection of a Kafka member's last commit", () => {
     connections = new CommitConnections()
     old = new FakeConnection(0)
     next = new FakeConnection(20_000)
-    connections.commits(old, 'shop', 'one')
+    void connections.commits(old, 'shop', 'one')
   })
 
   it('is closed when the member commits on one that it opened after the first fell silent', () => {
-    connections.commits(next, 'shop', 'one')
-    connections.commits(next, 'shop', 'one')
+    void connections.commits(next, 'shop', 'one')
+    void connections.commits(next, 'shop', 'one')
     expect([old.isClosed, next.isClosed]).to.deep.equal([true, false])
   })
 
   it('stays open in a pool', () => {
     old.progressMs = 19_900
-    for (const connection of [next, old, next]) connections.commits(connection, 'shop', 'one')
+    for (const connection of [next, old, next]) void connections.commits(connection, 'shop', 'one')
     expect([old.isClosed, next.isClosed]).to.deep.equal([false, false])
   })
 
   it('stays open while it waits for an answer', () => {
     old.isKeptWaiting = true
-    connections.commits(next, 'shop', 'one')
+    void connections.commits(next, 'shop', 'one')
     expect(old.isClosed).to.equal(false)
   })
 
   it('stays open for commits of other members, groups and principals, and of consumers that are no members', () => {
-    connections.commits(old, 'shop', '')
-    connections.commits(next, 'shop', '')
-    connections.commits(next, 'shop', 'two')
-    connections.commits(next, 'other', 'one')
+    void connections.commits(old, 'shop', '')
+    void connections.commits(next, 'shop', '')
+    void connections.commits(next, 'shop', 'two')
+    void connections.commits(next, 'other', 'one')
     next.principal = { name: 'stranger' }
-    connections.commits(next, 'shop', 'one')
+    void connections.commits(next, 'shop', 'one')
     expect(old.isClosed).to.equal(false)
   })
 
   it('is forgotten when it ends', () => {
     connections.delete(old)
-    connections.commits(next, 'shop', 'one')
+    void connections.commits(next, 'shop', 'one')
     expect(old.isClosed).to.equal(false)
   })
 
   it('is remembered for its most recent members only', () => {
     for (let index = 0; index < fixedLimits.kafkaMembersPerConnection; index++) {
-      connections.commits(old, 'shop', `member-${index}`)
+      void connections.commits(old, 'shop', `member-${index}`)
     }
-    connections.commits(next, 'shop', 'one')
+    void connections.commits(next, 'shop', 'one')
     expect(old.isClosed).to.equal(false)
-    connections.commits(next, 'shop', 'member-0')
+    void connections.commits(next, 'shop', 'member-0')
     expect(old.isClosed).to.equal(true)
   })
 })

@@ -4,7 +4,9 @@
  */
 import { expect } from 'chai'
 import { zeroUuid } from '#core/wire/kafka/kafka-wire.js'
+import { ThreadBoard } from '#core/frontend/workers/thread-board.js'
 import { LargeRequests } from '#workers/kafka/large-requests.js'
+import { Ticket } from '#workers/kafka/siblings/ticket.js'
 import { byName, readResponse, requestFrame } from '../../support/kafka-client.js'
 import { batchOf, KafkaFixture } from '../../support/kafka-fixture.js'
 
@@ -30,8 +32,21 @@ describe('large Kafka requests', () => {
     }
   })
 
+  it('go in the order of their coming, across threads', () => {
+    const board = ThreadBoard.create(3)
+    const threads = [0, 1, 2].map((thread) => new LargeRequests(() => true, new Ticket({ board, thread })))
+    const senders = [2, 0, 2, 1].map((thread) => ({ turns: threads[thread], advance: () => undefined }))
+    const order = senders.map(() => {
+      const reading = senders.filter((one) => one.turns?.mayArrive(one))
+      reading[0].turns.delete(reading[0])
+      reading[0].turns = undefined
+      return reading.map((one) => senders.indexOf(one))
+    })
+    expect(order).to.deep.equal([[0], [1], [3], [2]])
+  })
+
   it('lose their turn if they stall while others wait, unless the broker is the cause', () => {
-    const turns = new LargeRequests(() => true)
+    const turns = new LargeRequests(() => true, new Ticket({ board: ThreadBoard.create(1), thread: 0 }))
     const dropped: string[] = []
     const senderNamed = (name: string) => {
       const drop = (): void => {

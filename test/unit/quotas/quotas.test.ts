@@ -170,6 +170,21 @@ describe('quotas', () => {
     assert.ok(Math.min(first.sizeBytes, second.sizeBytes) > 150_000, JSON.stringify([first, second]))
   })
 
+  it('hold the rate across five threads, and starve none', () => {
+    const all = [quotas, ...Array.from({ length: 4 }, () => new Quotas(loop, () => table, new Accounts()))]
+    const readers = all.map((one) => greedyReader(one))
+    for (let round = 0; round < 120; round++) {
+      if (round === 80) for (const reader of readers) reader.sizeBytes = 0
+      advance(250)
+      for (const [from, report] of all.map((one) => one.takeReport(new Map())).entries()) {
+        for (const other of all) if (other !== all[from]) other.receive(report, from)
+      }
+    }
+    const sizes = readers.map(({ sizeBytes }) => sizeBytes)
+    assert.ok(Math.abs(sizes.reduce((sum, size) => sum + size) - 500_000) < 25_000, `${sizes}`)
+    assert.ok(Math.min(...sizes) > 75_000, `${sizes}`)
+  })
+
   it('change the weight of an account that is in use', () => {
     const account = accounts.named('shop')
     setRows({ user: null, values: { share: 3 } })

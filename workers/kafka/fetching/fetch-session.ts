@@ -9,6 +9,7 @@ import type { PartitionEnd } from '#core/threads/mailbox/shard-frames.js'
 import type * as kafka from '#core/wire/kafka/messages.generated.js'
 import type { ChangeListener, PartitionWatch } from './partition-watch.js'
 import type { FetchPartitionState, NamedTopic } from './fetch-partition.js'
+import type { SiblingCounts } from '../siblings/sibling-counts.js'
 
 const maxEpoch = 0x7fff_ffff
 /** No topic has a longer name. */
@@ -16,7 +17,7 @@ const maxNameLength = 249
 /** Shards don't report everything, such as a lost lead. This is below the usual wait of a fetch, 500 ms. */
 const surveyAllMs = 400
 
-let partitionCount = 0
+const countKey = 'fetch partitions'
 
 export class SessionPartition implements ChangeListener {
   readonly topic: NamedTopic
@@ -69,6 +70,7 @@ export class FetchSession {
   /** The running fetch sets this, to hear of partitions that it doesn't cover. */
   onChange: (() => void) | undefined
   private readonly watch: PartitionWatch
+  private readonly counts: SiblingCounts
   private readonly partitions = new Map<string, SessionPartition>()
   /** The partitions that the next fetch has to look at, in the order in which they get to send records. */
   private active = new Set<SessionPartition>()
@@ -83,7 +85,8 @@ export class FetchSession {
     this.onChange()
   }
 
-  constructor(watch: PartitionWatch, hasTopicIds: boolean) {
+  constructor({ watch, counts }: { watch: PartitionWatch; counts: SiblingCounts }, hasTopicIds: boolean) {
+    this.counts = counts
     this.watch = watch
     this.hasTopicIds = hasTopicIds
   }
@@ -108,8 +111,8 @@ export class FetchSession {
     const key = keyOf(topic, asked.partition)
     let partition = this.partitions.get(key)
     if (partition === undefined) {
-      if (partitionCount >= fixedLimits.kafkaSessionPartitions) return false
-      partitionCount++
+      if (this.counts.total(countKey) >= fixedLimits.kafkaSessionPartitions) return false
+      this.counts.add(countKey, 1)
       this.partitions.set(key, (partition = new SessionPartition(topic, asked, this.noteChange)))
     }
     partition.asked = asked
@@ -120,7 +123,7 @@ export class FetchSession {
   private forget(key: string): void {
     const partition = this.partitions.get(key)
     if (partition === undefined) return
-    partitionCount--
+    this.counts.add(countKey, -1)
     this.partitions.delete(key)
     this.active.delete(partition)
     this.watch.delete(partition)

@@ -20,7 +20,7 @@ export const fetch = listenerApi(kafka.fetchMessage, {
     const errorCode = isFull ? 0 : refusalOf(caller.fetchSession, request, hasTopicIds)
     if (errorCode !== 0) return { ...kafka.defaultFetchResponse(), errorCode }
     if (isFull)
-      caller.replaceFetchSession(request.sessionEpoch === 0 ? new FetchSession(broker.watch, hasTopicIds) : undefined)
+      caller.replaceFetchSession(request.sessionEpoch === 0 ? new FetchSession(broker, hasTopicIds) : undefined)
     const session = caller.fetchSession
     const isKept = session?.update(request) === true
     if (isKept && !session.isEmpty) return fetchInSession(call, request, session)

@@ -136,7 +136,8 @@ export const offsetCommit: KafkaApi<messages.OffsetCommitRequest, messages.Offse
     const instanceId = request.groupInstanceId ?? ''
     const retentionMs = Math.min(request.retentionTimeMs, longestRetentionMs)
     const coordinator = new CoordinatorClient(call, group)
-    call.caller.commitsAs(group, memberId)
+    const closing = call.caller.commitsAs(group, memberId)
+    if (closing !== undefined) await closing
     const { topics, slices } = plan(call, group, request.topics, commitSliceBytes)
     for (let slice = slices.shift(); slice !== undefined; slice = slices.shift()) {
       const asked = { instanceId, commit: { group, memberId, memberEpoch, offsets: offsetsOf(slice) } }

@@ -131,7 +131,7 @@ export class Loan {
     const { traffic, account } = connection
     const { receivedBytes, sentBytes } = board.moveUsage(traffic, account.meter)
     board.takeWritten((partitionId, records) => broker.services.countWrite(connection, partitionId, records))
-    broker.lender.writers.wrote(account.name, receivedBytes)
+    broker.writers.wrote(account.name, receivedBytes)
     if (sentBytes > 0 || board.isProducing) connection.progressMs = performance.now()
     connection.countMemory()
   }

@@ -8,7 +8,6 @@ import type { LoanRest } from '../../shared/kafka-lane/loan-rest.js'
 import { type DuplicateDescriptor, loadDuplicateDescriptor } from '../../shared/duplicate-descriptor.js'
 import { glibcFunction, libcFunction, type LibcFunction } from '../../shared/libc.js'
 import type { KafkaThread } from '../kafka-thread.js'
-import { BusyWriters } from './busy-writers.js'
 import type { Loan } from './loan.js'
 
 /** SHUT_RDWR. */
@@ -17,11 +16,9 @@ const bothWays = 2
 const peerHasClosed = 0x2000
 
 export class SocketLender {
-  readonly writers = new BusyWriters()
   private readonly broker: KafkaThread
   private readonly main: MainPort
   private readonly loans = new Map<number, Loan>()
-  private readonly countsByShard: number[]
   private lastId = 0
   private readonly duplicate: DuplicateDescriptor | undefined
   private readonly poll: LibcFunction | undefined
@@ -30,7 +27,6 @@ export class SocketLender {
   constructor(broker: KafkaThread, main: MainPort) {
     this.broker = broker
     this.main = main
-    this.countsByShard = broker.router.proxies.map(() => 0)
     // The state of a TLS session can't leave its thread, and shards make no spans.
     if (broker.config.maxSocketsPerShard === 0 || broker.settings.tls || broker.router.tracer) return
     this.shutdown = glibcFunction('int shutdown(int, int)')
@@ -44,8 +40,12 @@ export class SocketLender {
 
   /** False while users compete, or connections may need the descriptors that the duplicates take. */
   get isLending(): boolean {
-    const { connections, settings } = this.broker
-    return !this.writers.areCompeting && connections.all.size + this.count < settings.maxSockets / 2
+    const {
+      writers,
+      settings,
+      siblings: { board },
+    } = this.broker
+    return !writers.areCompeting && board.sum('sockets') + board.threadCount * this.count < settings.maxSockets / 2
   }
 
   /** Returns the shard with the fewest sockets among those of the partitions, or undefined if none can take one. */
@@ -54,18 +54,22 @@ export class SocketLender {
     let best: number | undefined
     for (const partitionId of partitionIds) {
       const shard = this.broker.router.shardNumberOf(partitionId)
-      if (best === undefined || this.countsByShard[shard]! < this.countsByShard[best]!) best = shard
+      if (best === undefined || this.countOf(shard) < this.countOf(best)) best = shard
     }
-    return best !== undefined && this.hasRoom(best) ? best : undefined
+    return best !== undefined && this.countOf(best) < this.broker.config.maxSocketsPerShard ? best : undefined
   }
 
   /** Returns false if the shard has filled up meanwhile, or the process has no descriptor left. */
   lend(loan: Loan, terms: Omit<SocketLoan, 'id'>): boolean {
-    if (!this.hasRoom(loan.shard)) return false
-    const descriptor = this.duplicate!(terms.descriptor)
-    if (descriptor < 0) return false
+    // Counted first, because another thread may be after the same place.
+    this.countLoan(loan.shard, 1)
+    const hasRoom = this.countOf(loan.shard) <= this.broker.config.maxSocketsPerShard
+    const descriptor = hasRoom ? this.duplicate!(terms.descriptor) : -1
+    if (descriptor < 0) {
+      this.countLoan(loan.shard, -1)
+      return false
+    }
     this.loans.set(++this.lastId, loan)
-    this.countsByShard[loan.shard]!++
     this.main.send({ kind: 'lend', loan: { ...terms, id: this.lastId, descriptor } })
     return true
   }
@@ -85,18 +89,22 @@ export class SocketLender {
   ended({ id, rest }: LoanEnd): void {
     const loan = this.loans.get(id)!
     this.loans.delete(id)
-    this.countsByShard[loan.shard]!--
+    this.countLoan(loan.shard, -1)
     // The core, which declares the message, can't name this type.
     loan.ended(rest as LoanRest | undefined)
   }
 
   /** Call it four times a second. */
   review(): void {
-    this.writers.review()
     for (const loan of this.loans.values()) loan.review()
   }
 
-  private hasRoom(shard: number): boolean {
-    return this.countsByShard[shard]! < this.broker.config.maxSocketsPerShard
+  private countLoan(shard: number, difference: number): void {
+    const { board, thread } = this.broker.siblings
+    board.add(thread, 'loans', difference, shard)
+  }
+
+  private countOf(shard: number): number {
+    return this.broker.siblings.board.sum('loans', shard)
   }
 }

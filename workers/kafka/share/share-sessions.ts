@@ -33,11 +33,6 @@ export interface ShareSession extends ShareMember {
   running: Promise<unknown> | undefined
 }
 
-interface Use {
-  sessions: number
-  partitions: number
-}
-
 const keyOf = ({ group, worker }: ShareMember): string => `${worker.length} ${worker}${group}`
 
 export class ShareSessions {
@@ -46,8 +41,6 @@ export class ShareSessions {
   private readonly byConnection = new Map<KafkaConnection, Set<ShareSession>>()
   /** The sessions that have ended, until their records are released. */
   private readonly endings = new Map<string, Promise<void>>()
-  private readonly byPayer = new Map<string, Use>()
-  private readonly all: Use = { sessions: 0, partitions: 0 }
 
   constructor(broker: KafkaThread) {
     this.broker = broker
@@ -55,8 +48,13 @@ export class ShareSessions {
 
   /** Replaces the member's session, and leaves it its records. */
   open(member: ShareMember, connection: KafkaConnection): ShareSession {
-    const replaced = this.sessions.get(keyOf(member))
-    if (replaced !== undefined) this.delete(replaced)
+    const ending = this.replaced(member)
+    const asking = this.broker.siblings.ask({ kind: 'shares', member: { group: member.group, worker: member.worker } })
+    if (asking !== undefined)
+      void this.awaitEnding(
+        keyOf(member),
+        asking.then(() => ending),
+      )
     const payer = connection.principal === anonymous ? undefined : connection.principal.name
     const session = {
       ...member,
@@ -71,6 +69,13 @@ export class ShareSessions {
     this.byConnection.set(connection, (this.byConnection.get(connection) ?? new Set<ShareSession>()).add(session))
     this.count(session, 1, 0)
     return session
+  }
+
+  /** Call it when the member opens a new session, on this thread or another. Returns `endingOf`. */
+  replaced(member: ShareMember): Promise<void> | undefined {
+    const session = this.sessions.get(keyOf(member))
+    if (session !== undefined) this.delete(session)
+    return this.endingOf(member)
   }
 
   /** Returns the member's session, if `epoch` is the one that it expects. */
@@ -116,9 +121,11 @@ export class ShareSessions {
     if (partitionCount > queueLimits.partitions) {
       return `a share session may have ${queueLimits.partitions} partitions; subscribe to fewer topics`
     }
-    const own = payer === undefined ? undefined : this.byPayer.get(payer)
-    const isOver = (use: Use, part: number) => use.sessions > sessions * part || use.partitions > partitions * part
-    if (!isOver(this.all, 1) && (own === undefined || !isOver(own, 1 / 2))) return undefined
+    const { counts } = this.broker
+    const isOver = (whose: string, part: number): boolean =>
+      counts.total(`share sessions${whose}`) > sessions * part ||
+      counts.total(`share partitions${whose}`) > partitions * part
+    if (!isOver('', 1) && (payer === undefined || !isOver(` of ${payer}`, 1 / 2))) return undefined
     const limits = `${sessions} share sessions with ${partitions} partitions, and half of that for one principal`
     return `a broker keeps ${limits}; close unused consumers`
   }
@@ -141,11 +148,15 @@ export class ShareSessions {
     const ending = Promise.allSettled([this.endings.get(key), session.running])
       .then(() => patiently(broker, () => queues.leave(caller, { group, worker, from, how })))
       .catch(() => undefined)
-    this.endings.set(key, ending)
     // It counts until then, so that a client can't pile up endings.
     this.count(session, 1, session.partitionCount)
-    await ending
+    await this.awaitEnding(key, ending)
     this.count(session, -1, -session.partitionCount)
+  }
+
+  private async awaitEnding(key: string, ending: Promise<void>): Promise<void> {
+    this.endings.set(key, ending)
+    await ending
     if (this.endings.get(key) === ending) this.endings.delete(key)
   }
 
@@ -162,13 +173,9 @@ export class ShareSessions {
   }
 
   private count({ payer }: ShareSession, sessions: number, partitions: number): void {
-    this.all.sessions += sessions
-    this.all.partitions += partitions
-    if (payer === undefined) return
-    const own = this.byPayer.get(payer) ?? { sessions: 0, partitions: 0 }
-    own.sessions += sessions
-    own.partitions += partitions
-    if (own.sessions === 0) this.byPayer.delete(payer)
-    else this.byPayer.set(payer, own)
+    for (const whose of payer === undefined ? [''] : ['', ` of ${payer}`]) {
+      this.broker.counts.add(`share sessions${whose}`, sessions)
+      this.broker.counts.add(`share partitions${whose}`, partitions)
+    }
   }
 }

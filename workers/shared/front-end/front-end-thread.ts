@@ -123,11 +123,12 @@ export abstract class FrontEndThread<
     this.meters = new MeterReader(this.services.accounts)
     this.authenticator.provider = this.oidc = this.createOidc()
     this.failures = new AuthenticationFailures(metrics, log)
-    this.maxUnauthenticated = Math.min(config.maxUnauthenticatedConnections, Math.ceil(maxSockets / 8))
+    const maxUnauthenticated = Math.min(config.maxUnauthenticatedConnections, Math.ceil(maxSockets / 8))
+    this.maxUnauthenticated = Math.ceil(maxUnauthenticated / (settings.threadCount ?? 1))
     this.connections = new Connections({
       limits: config,
       quotas: () => this.services.quotas,
-      maxByOpenFiles: maxSockets - 2 * this.maxUnauthenticated - fixedLimits.adminConnections,
+      maxByOpenFiles: maxSockets - 2 * maxUnauthenticated - fixedLimits.adminConnections,
       maxUnauthenticated: () => this.maxUnauthenticated,
       hasLogins: () => settings.tokens !== undefined,
       metrics,
@@ -150,6 +151,9 @@ export abstract class FrontEndThread<
 
   /** For a front end that lends sockets to shards. */
   protected loanEnded?(message: LoanEnd): void
+
+  /** For a listener with several threads. */
+  protected fromSibling?(message: Extract<ToFrontEnd, { kind: 'sibling' }>): void
 
   private createOidc(): LazyOidc {
     const logAs = (level: 'info' | 'warn') => (message: string) =>
@@ -221,7 +225,8 @@ export abstract class FrontEndThread<
     } else if (message.kind === 'tokens') this.replaceTokens(new TokenTable(message.tokens, tokenHashing))
     else if (message.kind === 'tls') this.replaceTls(message.tls)
     else if (message.kind === 'connections') void this.findConnections(message.id, message.search)
-    else if (message.kind === 'quotas') this.services.quotas.receive(message.report)
+    else if (message.kind === 'quotas') this.services.quotas.receive(message.report, message.from)
+    else if (message.kind === 'sibling') queueMicrotask(() => this.fromSibling?.(message))
     else if (message.kind === 'report-traffic') this.reportTraffic()
     else if (message.kind === 'stop') queueMicrotask(() => void this.stop())
     else if (message.kind === 'loanEnded') queueMicrotask(() => this.loanEnded?.(message))
