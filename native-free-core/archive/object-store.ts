@@ -5,6 +5,7 @@
  * A store retries what may pass, and gives every request a deadline. It then rejects with ARCHIVE_UNAVAILABLE, in
  * words that name the cause and the remedy. Keys are relative, such as objects/12-ab34.
  */
+import type { Lease } from '#core/base/bytes/lease.js'
 
 /** A store may write a backlog more slowly, to spare producers. */
 export type Urgency = 'now' | 'backlog'
@@ -36,8 +37,11 @@ export interface ObjectStore {
   readonly url: string
   /** Resolves when the object is durable. Readers see all of it or nothing. It replaces an object with that key. */
   put(key: string, parts: readonly Uint8Array[], urgency?: Urgency): Promise<void>
-  /** Resolves with undefined if there is no such object. A range that passes the object's end returns fewer bytes. */
-  get(key: string, range?: ByteRange): Promise<Uint8Array | undefined>
+  /**
+   * Resolves with undefined if there is no such object. A range that passes the object's end returns fewer bytes.
+   * With a `lease`, they are valid only until it ends.
+   */
+  get(key: string, range?: ByteRange, lease?: Lease): Promise<Uint8Array | undefined>
   /** Succeeds if there is no such object. */
   delete(key: string): Promise<void>
   /** Yields the keys below `prefix`, which ends with a slash, in any order. It may leave out new ones. */

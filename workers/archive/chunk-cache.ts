@@ -4,6 +4,7 @@
  */
 import { mkdirSync, rmSync, statfsSync, writeFileSync } from 'node:fs'
 import { dirname } from 'node:path'
+import { Lease } from '#core/base/bytes/lease.js'
 import type { Row } from '#core/archive/catalog.js'
 import type { ArchiveCounters } from '#core/archive/worker-messages.js'
 import { Account } from '#core/frontend/fair/account.js'
@@ -95,11 +96,13 @@ export class ChunkCache {
     const download = async (): Promise<void> => {
       this.loadingCount++
       try {
+        const lease = new Lease()
         // Hashing here would limit all readers to one core, and hold up the backups.
-        const load = (): Promise<Buffer> => this.objects.payload(row, pooledHashOf)
+        const load = (): Promise<Buffer> => this.objects.payload(row, pooledHashOf, lease)
         const bytes = await this.downloads.run(this.accountOf(partitionId), load)
         for (const batch of batchesIn(bytes)) if (batch.baseOffset < restoredEnd) batch.partitionLeaderEpoch = 0
         this.store(partitionId, row, slot, batchesBelow(bytes, row.endOffset))
+        lease.end()
       } catch (error) {
         this.slots.delete(key)
         this.counts.failed++

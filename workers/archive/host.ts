@@ -2,6 +2,7 @@
  * What the archive needs of its broker. The worker provides the real thing, and the simulation a model.
  * Runs on: the archive worker. Touches: types only.
  */
+import type { Lease } from '#core/base/bytes/lease.js'
 import type { ArchiveReport } from '#core/archive/worker-messages.js'
 import type { ObjectStore } from '#core/archive/object-store.js'
 import type { Uuid } from '#core/base/bytes/uuid.js'
@@ -18,7 +19,13 @@ export interface Logs {
   cut(partitionId: number, syncs?: boolean): Promise<Cut>
   holdForks(partitionId: number): Promise<void>
   /** Returns whole batches from the one that holds `offset` on, or none at the end. Aborted ones are empty or raw. */
-  read(partitionId: number, offset: number, view: 'committed' | 'raw', maxBytes: number): Promise<Uint8Array>
+  read(
+    partitionId: number,
+    offset: number,
+    view: 'committed' | 'raw',
+    maxBytes: number,
+    lease?: Lease,
+  ): Promise<Uint8Array>
   /** Appends copied batches in order, and resolves when all are agreed. */
   append(partitionId: number, batches: readonly Uint8Array[]): Promise<void>
   trim(partitionId: number, offset: number): Promise<void>

@@ -2,6 +2,7 @@
  * Reads a range of a local log in pieces of up to 8 MiB, which become chunks or parts of packs.
  * Runs on: the archive worker. Touches: the shards' rings.
  */
+import type { Lease } from '#core/base/bytes/lease.js'
 import type { PartitionEntry, Row } from '#core/archive/catalog.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { anonymousGaps } from '#core/cluster/replica-set/gap-batches.js'
@@ -44,6 +45,7 @@ export interface PieceRange {
   /** Records without a timestamp expire by this time. */
   readonly timeMs: number
   readonly pace?: Pace | undefined
+  readonly lease?: Lease
   /** Batches that have been read already, and are the same in this view. */
   readonly known?: readonly Uint8Array[] | undefined
 }
@@ -57,7 +59,7 @@ export async function readPiece(logs: Logs, range: PieceRange): Promise<Piece> {
   let last: Piece['last']
   do {
     const kept = batchesFrom(known, offset)
-    const bytes = kept ?? (await logs.read(partitionId, offset, view, pace ? pacedReadBytes : readBytes))
+    const bytes = kept ?? (await logs.read(partitionId, offset, view, pace ? pacedReadBytes : readBytes, range.lease))
     if (bytes.length === 0) throw new StreamBusError('NOT_LEADER_OR_FOLLOWER', `this copy ends at offset ${offset}`)
     let length = 0
     for (const batch of batchesIn(bytes)) {

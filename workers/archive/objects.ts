@@ -13,6 +13,7 @@ import {
   type StoredCatalog,
   usesQueues,
 } from '#core/archive/catalog.js'
+import { Lease } from '#core/base/bytes/lease.js'
 import type { ObjectStore, Urgency } from '#core/archive/object-store.js'
 import { catalogOf, isBase, type PointDocument } from '#core/archive/point-format.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
@@ -70,8 +71,9 @@ export class Objects {
       if (present !== undefined && consistsOf(present, sealed)) return
       throw denial
     }
-    const stored = await this.store.get(name)
-    if (stored !== undefined && consistsOf(stored, sealed)) return
+    const lease = new Lease()
+    const stored = await this.store.get(name, undefined, lease)
+    if (stored !== undefined && consistsOf(stored, sealed)) return lease.end()
     const what = stored === undefined ? 'does not have it' : 'returns other bytes'
     throw new StreamBusError('ARCHIVE_UNAVAILABLE', `${this.store.url} acknowledged ${name}, but ${what}`, {
       remedy: 'Repair the store. It must return what was just written.',
@@ -89,8 +91,10 @@ export class Objects {
   }
 
   /** Returns the stored bytes. Throws ARCHIVE_DAMAGED if they are missing or have another hash. */
-  async sealed({ name, position, sizeBytes, hash }: ObjectRef, hasher?: Hasher): Promise<Uint8Array> {
-    const bytes = await (position === undefined ? this.store.get(name) : this.part(name, position, sizeBytes!))
+  async sealed({ name, position, sizeBytes, hash }: ObjectRef, hasher?: Hasher, lease?: Lease): Promise<Uint8Array> {
+    const bytes = await (position === undefined
+      ? this.store.get(name, undefined, lease)
+      : this.part(name, position, sizeBytes!))
     if (bytes === undefined) throw new StreamBusError('ARCHIVE_DAMAGED', `${this.store.url} lacks ${name}`)
     const expected = hash ?? name.slice(name.lastIndexOf('-') + 1)
     if ((hasher === undefined ? hashOf([bytes]) : await hasher(bytes)) === expected) return bytes
@@ -107,8 +111,8 @@ export class Objects {
     return pack && Buffer.from(pack.subarray(position, position + sizeBytes))
   }
 
-  async payload(ref: ObjectRef, hasher?: Hasher): Promise<Buffer> {
-    return unseal(await this.sealed(ref, hasher), this.key, `${ref.name} in ${this.store.url}`)
+  async payload(ref: ObjectRef, hasher?: Hasher, lease?: Lease): Promise<Buffer> {
+    return unseal(await this.sealed(ref, hasher, lease), this.key, `${ref.name} in ${this.store.url}`)
   }
 
   async json<Value>(name: string): Promise<Value> {

@@ -2,6 +2,7 @@
  * Brings the catalog's entry of one partition up to a cut: checks that the log continues it, and uploads what is new.
  * Runs on: the archive worker of the partition's leader. Touches: the log (reads), the store.
  */
+import { Lease } from '#core/base/bytes/lease.js'
 import { bytesOf, emptyEntry, isBefore, type PartitionEntry, type Row, trimmed } from '#core/archive/catalog.js'
 import { withDamage } from '#core/archive/damaged-ranges.js'
 import type { TopicConfig } from '#core/base/config/topic-config.js'
@@ -178,10 +179,11 @@ export class PartitionUpload {
     let storing: Promise<void> | undefined
     try {
       for (let offset = this.entry.chunkedEnd; offset < stable && (storing === undefined || !isOverdue());) {
-        const piece = await this.read('committed', offset, stable, { known })
+        const lease = new Lease()
+        const piece = await this.read('committed', offset, stable, { known, lease })
         offset = piece.facts.endOffset
         await storing
-        storing = started(this.addChunk(piece))
+        storing = started(this.addChunk(piece).then(() => lease.end()))
       }
     } finally {
       await storing
@@ -222,7 +224,7 @@ export class PartitionUpload {
     view: 'committed' | 'raw',
     fromOffset: number,
     endOffset: number,
-    options: Pick<PieceRange, 'maxBytes' | 'known'> = {},
+    options: Pick<PieceRange, 'maxBytes' | 'known' | 'lease'> = {},
   ): Promise<Piece> {
     const { partitionId } = this.partition
     const { logs, timeMs } = this.round

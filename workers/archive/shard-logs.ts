@@ -2,6 +2,7 @@
  * This broker's copies of the logs, as the archive reads and fills them.
  * Runs on: the archive worker. Touches: its rings, journals' memory (reads), the port to main.
  */
+import type { Lease } from '#core/base/bytes/lease.js'
 import type { FromArchiveWorker } from '#core/archive/worker-messages.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { FrontEndMetrics } from '#core/frontend/figures/front-end-metrics.js'
@@ -78,8 +79,21 @@ export class ShardLogs implements Logs {
     return this.step(partitionId, ArchiveStep.trim, offset, () => undefined)
   }
 
-  read(partitionId: number, offset: number, view: 'committed' | 'raw', maxBytes: number): Promise<Uint8Array> {
-    return fetchOnce(this.router, partitionId, offset, maxBytes, { readsUncommitted: view === 'raw', isLocal: true })
+  read(
+    partitionId: number,
+    offset: number,
+    view: 'committed' | 'raw',
+    maxBytes: number,
+    lease?: Lease,
+  ): Promise<Uint8Array> {
+    return fetchOnce(
+      this.router,
+      partitionId,
+      offset,
+      maxBytes,
+      { readsUncommitted: view === 'raw', isLocal: true },
+      lease,
+    )
   }
 
   append(partitionId: number, batches: readonly Uint8Array[]): Promise<void> {

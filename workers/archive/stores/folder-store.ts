@@ -6,6 +6,7 @@ import { randomBytes } from 'node:crypto'
 import type { Dir } from 'node:fs'
 import { chmod, type FileHandle, lstat, mkdir, open, opendir, rename, stat, unlink } from 'node:fs/promises'
 import { dirname, join, resolve } from 'node:path'
+import type { Lease } from '#core/base/bytes/lease.js'
 import type { ByteRange, ObjectStore, Urgency } from '#core/archive/object-store.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { FileGate, type FileWork } from './file-gate.js'
@@ -89,12 +90,12 @@ export class FolderStore implements ObjectStore {
     })
   }
 
-  async get(key: string, range?: ByteRange): Promise<Uint8Array | undefined> {
+  async get(key: string, range?: ByteRange, lease?: Lease): Promise<Uint8Array | undefined> {
     checkKey(key)
     return this.run(`read ${key}`, async () => {
       const file = await unlessMissing(open(join(this.url, key), 'r'))
       try {
-        return file && (await readRange(file, range))
+        return file && (await readRange(file, range, lease))
       } finally {
         await file?.close()
       }
@@ -273,11 +274,15 @@ function after(parts: readonly Uint8Array[], writtenBytes: number): Uint8Array[]
   })
 }
 
-async function readRange(file: FileHandle, range: ByteRange | undefined): Promise<Uint8Array> {
+async function readRange(
+  file: FileHandle,
+  range: ByteRange | undefined,
+  lease: Lease | undefined,
+): Promise<Uint8Array> {
   const { position = 0, sizeBytes = Infinity } = range ?? {}
   const wantedBytes = Math.max(0, Math.min(sizeBytes, (await file.stat()).size - position))
   if (wantedBytes > maxObjectBytes) throw new Error(`it has ${wantedBytes} bytes, more than any object of an archive`)
-  const bytes = Buffer.allocUnsafeSlow(wantedBytes)
+  const bytes = lease?.take(wantedBytes) ?? Buffer.allocUnsafeSlow(wantedBytes)
   for (let filled = 0; filled < wantedBytes;) {
     const { bytesRead } = await file.read(bytes, filled, wantedBytes - filled, position + filled)
     if (bytesRead === 0) throw new Error('the file got shorter while it was read')

@@ -9,6 +9,7 @@ import {
   type RequestOptions,
   request,
 } from 'node:http'
+import type { Lease } from '#core/base/bytes/lease.js'
 import { checkEndpoint, checkStore, networkFailure, S3Failure } from './s3-failure.js'
 
 export interface Deadlines {
@@ -26,6 +27,8 @@ export interface Exchange {
   /** Names the server in messages. */
   readonly host: string
   readonly parts: readonly Uint8Array[]
+  /** Gives the memory for the response's body. */
+  readonly lease?: Lease | undefined
   readonly maxResponseBytes: number
   readonly deadlines: Deadlines
 }
@@ -33,7 +36,6 @@ export interface Exchange {
 export interface HttpResponse {
   readonly status: number
   readonly headers: IncomingHttpHeaders
-  /** Owns its memory, so that it can be transferred to another thread. */
   readonly body: Buffer
 }
 
@@ -43,7 +45,14 @@ const stepBytes = 256 * 1024
 const continueWaitMs = 1000
 
 /** Rejects with an S3Failure. */
-export async function exchange({ options, host, parts, maxResponseBytes, deadlines }: Exchange): Promise<HttpResponse> {
+export async function exchange({
+  options,
+  host,
+  parts,
+  lease,
+  maxResponseBytes,
+  deadlines,
+}: Exchange): Promise<HttpResponse> {
   const timers: NodeJS.Timeout[] = []
   let outgoing: ClientRequest | undefined
   try {
@@ -58,7 +67,7 @@ export async function exchange({ options, host, parts, maxResponseBytes, deadlin
       const progress = (): void => void stall.refresh()
       const started = request(options, (incoming) => {
         progress()
-        readResponse(incoming, maxResponseBytes, progress).then(resolve, reject)
+        readResponse(incoming, maxResponseBytes, progress, lease).then(resolve, reject)
       })
       outgoing = started
       started.on('error', reject)
@@ -109,7 +118,12 @@ function writeBody(outgoing: ClientRequest, parts: readonly Uint8Array[], progre
   step()
 }
 
-function readResponse(incoming: IncomingMessage, maxBytes: number, progress: () => void): Promise<HttpResponse> {
+function readResponse(
+  incoming: IncomingMessage,
+  maxBytes: number,
+  progress: () => void,
+  lease?: Lease,
+): Promise<HttpResponse> {
   return new Promise((resolve, reject) => {
     const { statusCode: status = 0, headers } = incoming
     const refuse = (): void => reject(new S3Failure(`the response has more than ${maxBytes} bytes`, checkEndpoint))
@@ -117,7 +131,8 @@ function readResponse(incoming: IncomingMessage, maxBytes: number, progress: () 
     incoming.on('error', reject)
     const announcedBytes = Number(headers['content-length'] ?? 0)
     if (announcedBytes > maxBytes) return refuse()
-    let body = Buffer.allocUnsafeSlow(announcedBytes)
+    const memory = lease?.take(announcedBytes) ?? Buffer.allocUnsafeSlow(announcedBytes)
+    let body = Buffer.from(memory.buffer, memory.byteOffset, announcedBytes)
     let sizeBytes = 0
     incoming.on('data', (chunk: Buffer) => {
       progress()

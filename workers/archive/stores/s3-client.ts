@@ -6,6 +6,7 @@ import { Agent as HttpAgent, type OutgoingHttpHeaders } from 'node:http'
 import { Agent as HttpsAgent } from 'node:https'
 import type { LookupFunction } from 'node:net'
 import aws4 from 'aws4'
+import type { Lease } from '#core/base/bytes/lease.js'
 import { type BucketLocation, bucketUrlOf, hostOf } from '#core/archive/archive-url.js'
 import { visibleInLine } from '#core/base/text/safe-text.js'
 import { type Deadlines, exchange, type HttpResponse } from './http-exchange.js'
@@ -51,6 +52,7 @@ export interface S3Request<T> {
   readonly path: string
   readonly headers?: OutgoingHttpHeaders
   readonly parts?: readonly Uint8Array[]
+  readonly lease?: Lease | undefined
   /** Returns `refused` for a response that is no success. It may also throw an S3Failure. */
   readonly read: (response: S3Response) => T | typeof refused
 }
@@ -168,6 +170,7 @@ export class S3Client {
       options: { ...server, agent: this.agent, method, path, headers },
       host,
       parts,
+      lease: request.lease,
       maxResponseBytes: this.limits.maxResponseBytes,
       deadlines: { ...this.limits, stallMs },
     })

@@ -3,6 +3,7 @@
  * Runs on: the archive worker. Touches: the bucket, below its prefix.
  */
 import { createHash } from 'node:crypto'
+import type { Lease } from '#core/base/bytes/lease.js'
 import type { BucketLocation } from '#core/archive/archive-url.js'
 import type { ByteRange, ObjectStore, ObjectVersion, StoreVersions } from '#core/archive/object-store.js'
 import { refused, S3Client, type S3Options, type S3Response } from './s3-client.js'
@@ -55,7 +56,7 @@ export class S3Store implements ObjectStore {
     })
   }
 
-  async get(key: string, range?: ByteRange): Promise<Uint8Array | undefined> {
+  async get(key: string, range?: ByteRange, lease?: Lease): Promise<Uint8Array | undefined> {
     // HTTP has no empty range, so that asks for one byte.
     const bytes = range && `bytes=${range.position}-${range.position + Math.max(1, range.sizeBytes) - 1}`
     return this.client.call({
@@ -64,6 +65,7 @@ export class S3Store implements ObjectStore {
       method: 'GET',
       path: this.pathOf(key),
       headers: bytes === undefined ? {} : { Range: bytes },
+      lease,
       read: (response) => (isMissing(response) ? undefined : objectOf(response, range)),
     })
   }
