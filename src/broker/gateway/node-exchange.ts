@@ -8,6 +8,7 @@ import type { Writable } from 'node:stream'
 import type { Content, Headers } from '#core/frontend/http/call.js'
 import type { Exchange, ExchangeListener } from '#core/frontend/http/exchange.js'
 import { RequestBody } from '#core/frontend/http/request-body.js'
+import { noteFreshBytes } from '../process/young-generation.js'
 import type { NodeConnection } from './node-connection.js'
 import { announcesBody, hasNoLength, lingerMs } from './transport.js'
 
@@ -77,7 +78,10 @@ export class NodeExchange implements Exchange {
 
   private readBody(): void {
     const { request, body } = this
-    request.on('data', (chunk: Buffer) => body.push(chunk))
+    request.on('data', (chunk: Buffer) => {
+      noteFreshBytes(chunk.length)
+      body.push(chunk)
+    })
     // HTTP/2 also emits `end` for an aborted body.
     request.on('end', () => (request.aborted ? this.over() : body.end()))
   }

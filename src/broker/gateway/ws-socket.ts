@@ -9,6 +9,7 @@ import { threadBlocks } from '#core/base/bytes/block-pool.js'
 import { copyBytes } from '#core/base/bytes/copy-bytes.js'
 import { writeInt64 } from '#core/base/bytes/int64.js'
 import { loadMasking } from '#src/client/platform/node-masking.js'
+import { noteFreshBytes } from '../process/young-generation.js'
 import type { Acceptance, Socket, SocketHandler, TransportOptions } from './transport.js'
 import { WsFrameReader } from './ws-frame-reader.js'
 
@@ -47,7 +48,10 @@ export class WsSocket implements Socket {
       raw.prependListener('data', ({ length }: Buffer) => this.beforeRead(length))
       raw.on('data', ({ length }: Buffer) => this.afterRead(length))
     }
-    ws.on('message', (data: RawData, isBinary: boolean) => this.receive(data as Buffer, isBinary))
+    ws.on('message', (data: RawData, isBinary: boolean) => {
+      noteFreshBytes((data as Buffer).length)
+      this.receive(data as Buffer, isBinary)
+    })
     // On a protocol violation, ws itself closes the connection with the code from the RFC.
     ws.on('error', () => undefined)
     // ws answers the peer's close frame by calling this method.
