@@ -147,6 +147,17 @@ describe('the HTTP API', () => {
     expect(await http.problem(`GET ${spread}?from=latest&filter=key==(`)).to.contain('INVALID_FILTER')
   })
 
+  it('fills large pages from uneven partitions, in both directions', async () => {
+    const path = await topic('uneven', 8)
+    const partitionOf = (number: number) => (number % 5 === 0 ? number % 7 : Math.floor(number / 250))
+    const records = numbers(2000).map((value) => ({ value, timestamp: startMs + value }))
+    for (const [partition, some] of Map.groupBy(records, ({ value }) => partitionOf(value)))
+      await http.ok(`POST ${path}?partition=${partition}`, some)
+    expect(await read(`${path}?limit=300`)).to.deep.equal(numbers(300))
+    expect(await read(`${path}?limit=300&before=latest`)).to.deep.equal(numbers(2000).slice(-300))
+    expect(await bothWays(`${path}?limit=300`)).to.deep.equal([numbers(2000), numbers(2000)])
+  })
+
   it('keeps pages small, and skips nothing, with large records, many partitions and disordered times', async () => {
     const path = await topic('wide', 70)
     const records = numbers(400).map((value) => ({ key: `${value}`, value, timestamp: startMs + ((value * 37) % 11) }))

@@ -417,7 +417,7 @@ export const limitTable: Readonly<Record<string, readonly LimitRow[]>> = {
     {
       what: 'Connections of busy producers that one shard reads',
       setting: 'maxSocketsPerShard',
-      effect: 'It counts for each protocol. The Kafka thread or the main thread reads the others.',
+      effect: 'It counts for each protocol. A network thread or the main thread reads the others.',
       test: 'slow/kafka/shard-sockets.test.ts > is one of no more than maxSocketsPerShard',
     },
     {

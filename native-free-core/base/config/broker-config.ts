@@ -345,7 +345,7 @@ export function unauthenticatedConnectionBytes({ frontEnd, maxUnauthenticatedCon
 /**
  * The most memory that rings, queues and sockets can take, in bytes. docs/reference/memory.md explains the sum, and
  * test/slow/gateway/parity.test.ts measures it. A connection may hold an unfinished frame of its client, two frames of
- * requests that wait for their turn, and what the client does not read.
+ * requests that wait for their turn, and what the client does not read. Resolve a `networkThreads` of 0 first.
  */
 export function memoryBoundBytes(config: BrokerConfig, shardCount: number, connectionCount: number): number {
   const journals = journalBytesOf(config.journalMemoryBytes, shardCount) * shardCount
@@ -357,9 +357,10 @@ export function memoryBoundBytes(config: BrokerConfig, shardCount: number, conne
     connectionCount * (config.maxSendBufferBytes + 4 * config.maxFrameBytes) + unauthenticatedConnectionBytes(config)
   // One batch that is being unpacked, and one that garbage collection has not freed yet.
   const unpacked = 2 * defaultMaxDecompressedBytes
+  const threadCount = Math.max(1, config.networkThreads)
   const kafka = config.kafkaPort < 0 ? 0
-    : rings - peerRings * shardCount + reader + kafkaWaitingBytes(config) + unpacked + 2 * config.maxKafkaBufferBytes
-      + readBlockCount * readBlockBytes
+    : kafkaWaitingBytes(config) + 2 * config.maxKafkaBufferBytes + (threadCount - 1) * 2 * config.maxInFlightBytes
+      + threadCount * (rings - peerRings * shardCount + reader + unpacked + readBlockCount * readBlockBytes)
   return journals + rings + reader + config.maxInFlightBytes + unpacked + sockets + linkBytes(config) + kafka
     + shardCount * shardSocketBytes(config, shardCount, connectionCount)
 }

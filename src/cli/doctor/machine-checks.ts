@@ -4,6 +4,7 @@
  */
 import { type BrokerConfig, memoryBoundBytes } from '#core/base/config/broker-config.js'
 import { isLoopbackAddress } from '#core/frontend/auth/addresses.js'
+import { defaultNetworkThreads } from '#src/broker/config/shard-count.js'
 import { exposureOf, missingUwsRemedy, wantedFrontEnd, whyPreferWs } from '#src/broker/gateway/front-end-rule.js'
 import { bytesText, countText } from '#core/base/text/quantities.js'
 import { fail, type Finding, ok, warn } from './finding.js'
@@ -62,7 +63,8 @@ export function coresCheck(probes: Probes, { pinShards }: BrokerConfig, shardCou
 
 export function memoryCheck(probes: Probes, config: BrokerConfig, shardCount: number): Finding {
   const memoryBytes = probes.memoryBytes()
-  const boundBytes = memoryBoundBytes(config, shardCount, 0) + heapBytes
+  const networkThreads = config.networkThreads || defaultNetworkThreads(probes.cores()?.length)
+  const boundBytes = memoryBoundBytes({ ...config, networkThreads }, shardCount, 0) + heapBytes
   const perConnection = memoryBoundBytes(config, shardCount, 1) - memoryBoundBytes(config, shardCount, 0)
   const slowCount = Math.max(0, Math.floor((memoryBytes - boundBytes) / perConnection))
   const { maxConnections, host } = config
