@@ -37,6 +37,7 @@ describe('readers of JSON', () => {
     const unpacking = {
       codecs,
       unpackingBudget: new UnpackingBudget(() => 0),
+      turns,
       account: brokerAccount,
       maxBytes: 16 * MiB,
     }

@@ -109,6 +109,7 @@ describe('a batch stays packed', () => {
   const options = {
     readable: 1,
     codecs: brokerCodecs,
+    turns: { turn: () => undefined },
     unpackingBudget: new UnpackingBudget(() => 0),
     account: new Account('reader'),
     maxBytes: 10_000,

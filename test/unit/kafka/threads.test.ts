@@ -78,7 +78,10 @@ describe('four network threads', () => {
     const unfinished = framed(Buffer.alloc(3 << 20)).subarray(0, 2 << 20)
     await Promise.race(hoarders.map((one) => one.exchange(unfinished)))
     expect(await isServed(quiet)).to.equal(true)
-    await until('the log has the reason', async () => fixture.logs.join().includes('maxKafkaBufferBytes'))
+    await until(
+      'the reason is counted',
+      async () => (await fixture.metric('kafka_disconnects_total{reason="memory"}')) > 0,
+    )
   })
 
   it('lose no commit to an older one that arrives late on another thread', async () => {
