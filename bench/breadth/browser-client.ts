@@ -3,6 +3,7 @@
  * every WebSocket frame.
  * Runs on: main, and a page. Touches: a browser process, a temporary folder, loopback.
  */
+import { spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import { createReadStream, mkdtempSync } from 'node:fs'
 import { createServer } from 'node:http'
@@ -62,7 +63,12 @@ async function inPage({ target, topic, orders, file }: Transfer, task: Task): Pr
   await once(server.listen(0, '127.0.0.1'), 'listening')
   const profile = `--user-data-dir=${mkdtempSync(join(dirname(file), 'chromium-'))}`
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/`
-  const browser = start(chromiumPath!, [...chromiumFlags, '--headless', profile, url], { stdio: 'ignore' })
+  const browser = start(chromiumPath!, [...chromiumFlags, '--headless', profile, url], {
+    stdio: 'ignore',
+    detached: true,
+  })
+  // Debian's command is a script that passes no signal on. The browser stays in its process group.
+  browser.once('exit', () => spawnSync('kill', ['-KILL', '--', `-${browser.pid}`]))
   const timer = setTimeout(resolve, limitMs, `the page gave no answer within ${limitMs / 1000} s`)
   const said = await followedBy(answer, () => end(browser))
   clearTimeout(timer)
