@@ -65,7 +65,7 @@ export class Servers {
     for (const server of this.listening) server.close()
   }
 
-  /** Takes a socket that nobody has read yet. */
+  /** Starts serving a newly accepted socket. It must still be paused and unread. */
   adopt(socket: Socket, listener: ListenerName): void {
     if (!this.isOpen) return void socket.resetAndDestroy()
     if (this.tlsServers === undefined) {

@@ -32,7 +32,7 @@ export class BlockCodecs {
 
   constructor() {
     const module = new WebAssembly.Module(decodeBase64(blockCodecsModule.replaceAll('\n', ''))!)
-    // See tools/block-codecs/lib.rs.
+    // A module's exports have no types. tools/block-codecs/lib.rs declares them.
     this.exports = new WebAssembly.Instance(module).exports as unknown as Exports
     const { memory } = this.exports
     const start = pageBytes * memory.grow((2 * maxQuickBytes) / pageBytes + 1)

@@ -127,7 +127,7 @@ export class Quotas implements BucketHost {
     return { spent, connections }
   }
 
-  /** `from` tells the other front ends apart. */
+  /** `from` identifies the front end that sent the report. */
   receive({ spent, connections }: QuotaReport, from = 0): void {
     this.refresh()
     this.otherConnections.set(from, connections)
