@@ -124,7 +124,10 @@ describe('a client that knows one broker of a cluster', () => {
     const leader = cluster.brokers[(await inSync(topic))[0]!.leader]!
     const forwarder = cluster.brokers.find((broker) => broker !== leader)!
     const relay = await LossyRelay.start(Number(forwarder.server.split(':').at(-1)))
-    const client = await connect({ servers: [relay.address, leader.server], discover: false })
+    // The client would send to the leader as soon as it could connect to it.
+    const toLeader = await LossyRelay.start(Number(leader.server.split(':').at(-1)))
+    toLeader.isLosing = true
+    const client = await connect({ servers: [relay.address, toLeader.address], discover: false })
     const producer = client.producer({ lingerMs: 0 })
     const send = (value: string) => producer.send({ topic, value }).catch((error) => error)
     try {
@@ -142,6 +145,7 @@ describe('a client that knows one broker of a cluster', () => {
       slot!.producer.expire(Date.now())
       relay.isLosing = true
       relay.cut()
+      toLeader.isLosing = false
       expect(await timedOut).to.include({ name: 'REQUEST_TIMED_OUT', mayBeStored: true })
       expect(await behind).to.include({ offset: 1 })
       relay.deliver()
@@ -153,6 +157,7 @@ describe('a client that knows one broker of a cluster', () => {
     } finally {
       await client.close()
       relay.stop()
+      toLeader.stop()
     }
   })
 
