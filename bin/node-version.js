@@ -4,17 +4,16 @@
  */
 
 /** Keep equal to `engines.node` in package.json; test/tidy compares them. */
-export const suitableVersions = '>=26.7'
+export const suitableVersions = '>=26'
 
-/** @returns {boolean} whether a version such as `v26.7.0` is suitable */
+/** @returns {boolean} whether a version such as `v26.1.0` is suitable */
 export function isSuitable(version) {
-  const parts = version.replace(/^v/, '').split('.')
-  return Number(parts[0]) > 26 || (Number(parts[0]) === 26 && Number(parts[1]) >= 7)
+  return parseInt(version.replace(/^v/, ''), 10) >= 26
 }
 
 /** Ends the process with exit code 1 when the running Node.js is unsuitable. */
 export function refuseUnsuitableNode() {
   if (isSuitable(process.version)) return
-  console.error('StreamBus needs Node.js 26.7 or later; this is ' + process.version + '.')
+  console.error('StreamBus needs Node.js 26 or later; this is ' + process.version + '.')
   process.exit(1)
 }

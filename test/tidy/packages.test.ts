@@ -70,8 +70,8 @@ describe('package.json', () => {
   it('names the Node.js versions that the commands accept', async () => {
     const tool = (await import(`${root}/bin/node-version.js`)) as NodeVersion
     expect(tool.suitableVersions).to.equal(manifest.engines.node)
-    const accepted = ['v26.7.0', 'v26.15.1', 'v27.1.0', 'v100.0.0']
-    const refused = ['v8.17.0', 'v20.20.2', 'v22.12.0', 'v24.21.0', 'v25.9.0', 'v26.6.1']
+    const accepted = ['v26.0.0', 'v26.15.1', 'v27.1.0', 'v100.0.0']
+    const refused = ['v8.17.0', 'v20.20.2', 'v22.12.0', 'v24.21.0', 'v25.9.0']
     expect(accepted.filter((version) => !tool.isSuitable(version))).to.deep.equal([])
     expect(refused.filter((version) => tool.isSuitable(version))).to.deep.equal([])
   })

@@ -2,7 +2,7 @@
  * Puts the Kafka listener together: its sockets, its buffers and its addresses, on top of FrontEndThread.
  * Runs on: Kafka worker. Touches: sockets.
  */
-import type { Socket } from 'node:net'
+import { Socket } from 'node:net'
 import { kafkaWaitingBytes } from '#core/base/config/broker-config.js'
 import type { TokenTable } from '#core/frontend/auth/token-table.js'
 import { partitionInfoOf } from '#core/frontend/requests/partition-leaders.js'
@@ -10,6 +10,7 @@ import { advertisedAddresses } from '#core/frontend/workers/advertised.js'
 import type { FrontEndTls, ToFrontEnd } from '#core/frontend/workers/front-end-messages.js'
 import type { KafkaListening, KafkaSettings } from '#core/frontend/workers/kafka-messages.js'
 import type { PartitionPlace } from '#core/cluster/metadata/metadata-image.js'
+import { takeDescriptor } from '#core/threads/mailbox/passed-socket.js'
 import type { LoanEnd } from '#core/threads/mailbox/socket-loans.js'
 import { FrontEndThread } from '../shared/front-end/front-end-thread.js'
 import type { MainPort } from '../shared/front-end/main-port.js'
@@ -89,8 +90,9 @@ export class KafkaThread extends FrontEndThread<KafkaConnection, KafkaCluster, K
 
   protected override fromSibling({ from, ...message }: Extract<ToFrontEnd, { kind: 'sibling' }>): void {
     // Only Siblings sends these, and main passes them on unchanged.
-    const [news, socket] = [message.news as Envelope, message.socket as Socket]
+    const news = message.news as Envelope
     if (news.kind === 'socket') {
+      const socket = new Socket({ fd: takeDescriptor(message.socket!)!, allowHalfOpen: false }).pause()
       this.siblings.watch(socket)
       if (this.isStopping) socket.destroy()
       else this.servers.adopt(socket, news.listener)

@@ -65,7 +65,7 @@ export class Servers {
     for (const server of this.listening) server.close()
   }
 
-  /** Starts serving a newly accepted socket. It must still be paused and unread. */
+  /** Starts serving a newly accepted socket. It must still be unread. */
   adopt(socket: Socket, listener: ListenerName): void {
     if (!this.isOpen) return void socket.resetAndDestroy()
     if (this.tlsServers === undefined) {

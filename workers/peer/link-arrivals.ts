@@ -6,7 +6,8 @@
 import { randomBytes } from 'node:crypto'
 import type { Socket } from 'node:net'
 import { peerLimits } from '#core/base/config/peer-limits.js'
-import { descriptorOf, type DuplicateDescriptor, loadDuplicateDescriptor } from '../shared/duplicate-descriptor.js'
+import type { Duplicate } from '#core/threads/mailbox/passed-socket.js'
+import { loadDuplicate } from '../shared/duplicate-descriptor.js'
 
 /** A connection that stays silent for longer is served as usual, with the usual limits. */
 const firstBytesMs = 1000
@@ -15,11 +16,11 @@ export class LinkArrivals {
   private readonly expected = new Map<string, (descriptor: number) => void>()
   /** Oldest first, each with the function that serves it. */
   private readonly held = new Map<Socket, () => void>()
-  private duplicate: DuplicateDescriptor | false | undefined
+  private duplicate: Duplicate | false | undefined
 
   /** Returns the tag, which works once, or undefined without libc. `onArrival` must close the descriptor. */
   expect(onArrival: (descriptor: number) => void): string | undefined {
-    this.duplicate ??= loadDuplicateDescriptor() ?? false
+    this.duplicate ??= loadDuplicate() ?? false
     if (!this.duplicate) return undefined
     const tag = `streambus-${randomBytes(16).toString('hex')}`
     this.expected.set(tag, onArrival)
@@ -58,7 +59,7 @@ export class LinkArrivals {
     const onArrival = this.expected.get(tag)
     if (onArrival === undefined || !this.duplicate) return false
     this.expected.delete(tag)
-    const descriptor = this.duplicate(descriptorOf(socket))
+    const descriptor = this.duplicate(socket)
     if (descriptor >= 0) onArrival(descriptor)
     return true
   }

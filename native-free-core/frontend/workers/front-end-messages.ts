@@ -15,6 +15,7 @@ import type { MetadataCommand } from '#core/cluster/metadata/metadata-command.js
 import type { CommandValue } from '#core/cluster/metadata/metadata-state.js'
 import type { QuorumProgress } from '#core/cluster/quorum/quorum-progress.js'
 import type { ShardChannel } from '#core/threads/mailbox/control.js'
+import type { PassedSocket } from '#core/threads/mailbox/passed-socket.js'
 import type { LoanEnd, SocketLoan } from '#core/threads/mailbox/socket-loans.js'
 import type { StoreSpan } from '../tracing/tracing-messages.js'
 import type { QuotaReport } from '../quotas/quotas.js'
@@ -88,7 +89,7 @@ export type ToFrontEnd =
   | ({ readonly kind: 'refusal'; readonly id: number; readonly code: number; readonly message: string } & ReasonFields)
   | { readonly kind: 'connections'; readonly id: number; readonly search: ConnectionSearch }
   | { readonly kind: 'quotas'; readonly from: number; readonly report: QuotaReport }
-  | { readonly kind: 'sibling'; readonly from: number; readonly news: unknown; readonly socket?: object | undefined }
+  | { readonly kind: 'sibling'; readonly from: number; readonly news: unknown; readonly socket?: PassedSocket }
   | { readonly kind: 'report-traffic' }
   | LoanEnd
   | { readonly kind: 'stop' }
@@ -112,8 +113,8 @@ export type FromFrontEnd<Listening = unknown> =
   | { readonly kind: 'connections'; readonly id: number; readonly found: ConnectionsFound }
   /** Four times a second while there are quotas. Main answers with its own report. */
   | { readonly kind: 'quotas'; readonly report: QuotaReport }
-  /** For one other thread of the same listener, or for all. Main passes it on, and `socket` moves with it. */
-  | { readonly kind: 'sibling'; readonly to?: number | undefined; readonly news: unknown; readonly socket?: object }
+  /** For one other thread of the same listener, or for all. Main passes it on, with the socket of `descriptor`. */
+  | { readonly kind: 'sibling'; readonly to?: number | undefined; readonly news: unknown; readonly descriptor?: number }
   | { readonly kind: 'lend'; readonly loan: SocketLoan }
   | { readonly kind: 'stopped' }
   | { readonly kind: 'traffic-reported' }

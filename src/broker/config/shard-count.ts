@@ -16,6 +16,10 @@ export function defaultNetworkThreads(allowedCores = availableParallelism()): nu
   return Math.min(4, Math.ceil(allowedCores / 4))
 }
 
+export function networkThreadsOf({ networkThreads }: { readonly networkThreads: number }): number {
+  return networkThreads || defaultNetworkThreads()
+}
+
 /** Returns the cores that this process may run on, in order, or undefined if the system doesn't report them. */
 export function allowedCores(): number[] | undefined {
   const line = /^Cpus_allowed_list:\s*(.+)$/m.exec(readOrEmpty('/proc/self/status'))?.[1]

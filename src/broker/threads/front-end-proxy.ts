@@ -3,7 +3,7 @@
  * replaces it if it crashes or hangs. The worker holds only connections, so the broker keeps running meanwhile.
  * Runs on: main. Touches: the worker's port, a timer. The other side is in workers/shared/front-end.
  */
-import type { Socket } from 'node:net'
+import { closeSync } from 'node:fs'
 import { setTimeout as delay } from 'node:timers/promises'
 import type { BrokerConfig } from '#core/base/config/broker-config.js'
 import { reasonFieldsOf } from '#core/base/errors/error-reasons.js'
@@ -119,6 +119,13 @@ export abstract class FrontEndProxy<Listening = unknown> {
   /** Drops the message while no thread runs. The next thread starts with the current state. */
   post(message: ToFrontEnd): void {
     this.worker?.post(message)
+  }
+
+  /** Posts the message with a socket. While no thread runs, it closes the socket and returns false. */
+  protected pass(message: object, descriptor: number): boolean {
+    if (this.worker === undefined) closeSync(descriptor)
+    else this.worker.pass(message, descriptor)
+    return this.worker !== undefined
   }
 
   replaceTls(material: TlsMaterial): void {
@@ -262,13 +269,11 @@ export abstract class FrontEndProxy<Listening = unknown> {
     }
   }
 
-  private relay({ to, news, socket }: Extract<FromFrontEnd, { kind: 'sibling' }>): void {
-    const from = this.siblings.indexOf(this)
-    const moved = socket === undefined ? [] : [socket as Socket]
-    for (const [thread, { worker }] of this.siblings.entries()) {
-      if (thread === from || thread !== (to ?? thread)) continue
-      if (worker === undefined) moved[0]?.destroy()
-      else worker.post({ kind: 'sibling', from, news, socket } satisfies ToFrontEnd, moved)
+  private relay({ to, news, descriptor }: Extract<FromFrontEnd, { kind: 'sibling' }>): void {
+    const message = { kind: 'sibling', from: this.siblings.indexOf(this), news } as const
+    if (descriptor !== undefined) return void this.siblings[to!]!.pass(message, descriptor)
+    for (const [thread, sibling] of this.siblings.entries()) {
+      if (sibling !== this && thread === (to ?? thread)) sibling.post(message)
     }
   }
 

@@ -2,7 +2,7 @@
  * The front ends outside the main thread: their threads, their rings to the shards and the read worker, their metrics.
  * Runs on: main. Touches: worker threads, the shared memory that they are given.
  */
-import type { Transferable } from 'node:worker_threads'
+import { closeSync } from 'node:fs'
 import {
   type BrokerConfig,
   readBlockBytes,
@@ -11,6 +11,7 @@ import {
 } from '#core/base/config/broker-config.js'
 import type { FromShard, RingPair, ShardChannel, ToRead, ToShard } from '#core/threads/mailbox/control.js'
 import { batchWrappingBytes, largestBatchBytes } from '#core/base/config/batch-limits.js'
+import { type PassedSocket, takeDescriptor } from '#core/threads/mailbox/passed-socket.js'
 import type { SocketLoan } from '#core/threads/mailbox/socket-loans.js'
 import type { ReadRings } from '#core/frontend/reads/read-proxy.js'
 import type { ThreadMetrics } from '#core/threads/metrics/prometheus.js'
@@ -46,8 +47,9 @@ export interface FrontEndRings {
 
 /** The worker of a front end. */
 export interface FrontEndWorker {
-  /** The sockets of `moved` go to the worker. */
-  post(message: unknown, moved?: readonly object[]): void
+  post(message: unknown): void
+  /** Posts the message with a PassedSocket as its `socket`. */
+  pass(message: object, descriptor: number): void
   /** Passes one of the worker's sockets to a shard. The worker gets a LoanEnd. */
   lend(loan: SocketLoan): void
   /** Ends the thread, whatever it is doing. */
@@ -144,11 +146,13 @@ export class FrontEndWorkers {
     const worker = this.fleet.startWorker(name, { name, workerData, resourceLimits, ...workerExecArgv() })
     this.threads.set(channel.id, worker)
     let isClosing = false
+    const passed: PassedSocket[] = []
     worker.on('message', (message) => listener.received(message))
     worker.on('error', (error: Error) => this.fleet.onLog('error', `the ${name} thread failed: ${error.message}`))
     worker.once('exit', () => {
       this.threads.delete(channel.id)
       this.close(channel)
+      for (const socket of passed) if (takeDescriptor(socket) !== undefined) closeSync(socket.descriptor)
       if (!isClosing && !this.isStopping) listener.ended()
     })
     const close = (): void => {
@@ -156,9 +160,13 @@ export class FrontEndWorkers {
       void worker.terminate()
     }
     const lend = (loan: SocketLoan): void => this.sockets.lend(channel.id, loan)
-    // Node's types don't list sockets as transferable yet.
-    const post: FrontEndWorker['post'] = (message, moved) => worker.postMessage(message, moved as Transferable[])
-    return { post, lend, close, kill: () => void worker.terminate() }
+    const pass: FrontEndWorker['pass'] = (message, descriptor) => {
+      while (passed.length > 0 && Atomics.load(passed[0]!.isTaken, 0) === 1) passed.shift()
+      const socket = { descriptor, isTaken: new Int32Array(new SharedArrayBuffer(4)) }
+      passed.push(socket)
+      worker.postMessage({ ...message, socket })
+    }
+    return { post: (message) => worker.postMessage(message), pass, lend, close, kill: () => void worker.terminate() }
   }
 
   /** Call it once the front end's thread has exited. */

@@ -15,7 +15,8 @@ import type {
 } from '#core/frontend/workers/kafka-messages.js'
 import { ThreadBoard } from '#core/frontend/workers/thread-board.js'
 import type { KafkaView } from '../cluster/kafka-view.js'
-import { defaultNetworkThreads } from '../config/shard-count.js'
+import { networkThreadsOf } from '../config/shard-count.js'
+import { loadDuplicate } from '../process/duplicate-descriptor.js'
 import { type FrontEndHost, FrontEndProxy } from './front-end-proxy.js'
 import type { FrontEndRings } from './front-end-workers.js'
 
@@ -27,8 +28,10 @@ export interface KafkaListener {
   ports: KafkaPorts
 }
 
-export function kafkaListenerOf({ networkThreads, kafkaPort, kafkaExternalPort }: BrokerConfig): KafkaListener {
-  const board = ThreadBoard.create(networkThreads || defaultNetworkThreads())
+export function kafkaListenerOf(config: BrokerConfig): KafkaListener {
+  const { kafkaPort, kafkaExternalPort } = config
+  const wanted = networkThreadsOf(config)
+  const board = ThreadBoard.create(wanted > 1 && loadDuplicate() !== undefined ? wanted : 1)
   return { board, proxies: [], ports: { internal: kafkaPort, external: kafkaExternalPort } }
 }
 

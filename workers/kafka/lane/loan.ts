@@ -82,9 +82,8 @@ export class Loan {
     if (handle?.reading !== false || socket.readableLength > 0 || !socket.writable) return false
     if (frames.sizeBytes > limits.requestBytes || connection.batches.restrictsStarts || !mayLend(this.parts))
       return false
-    const isLent = broker.lender.lend(this, {
+    const isLent = broker.lender.lend(this, socket, {
       shard,
-      descriptor: handle.fd,
       lentNs: process.hrtime.bigint(),
       received: frames.copy(),
       clientId: verdicts.clientId,

@@ -2,10 +2,12 @@
  * Keeps the list of the sockets that shards have borrowed, and chooses the shard for the next.
  * Runs on: Kafka worker. Touches: descriptors through libc, the port to main.
  */
+import type { Socket } from 'node:net'
+import type { Duplicate } from '#core/threads/mailbox/passed-socket.js'
 import type { LoanEnd, SocketLoan } from '#core/threads/mailbox/socket-loans.js'
 import type { MainPort } from '../../shared/front-end/main-port.js'
 import type { LoanRest } from '../../shared/kafka-lane/loan-rest.js'
-import { type DuplicateDescriptor, loadDuplicateDescriptor } from '../../shared/duplicate-descriptor.js'
+import { loadDuplicate } from '../../shared/duplicate-descriptor.js'
 import { glibcFunction, libcFunction, type LibcFunction } from '../../shared/libc.js'
 import type { KafkaThread } from '../kafka-thread.js'
 import type { Loan } from './loan.js'
@@ -20,7 +22,7 @@ export class SocketLender {
   private readonly main: MainPort
   private readonly loans = new Map<number, Loan>()
   private lastId = 0
-  private readonly duplicate: DuplicateDescriptor | undefined
+  private readonly duplicate: Duplicate | undefined
   private readonly poll: LibcFunction | undefined
   private readonly shutdown: LibcFunction | undefined
 
@@ -31,7 +33,7 @@ export class SocketLender {
     if (broker.config.maxSocketsPerShard === 0 || broker.settings.tls || broker.router.tracer) return
     this.shutdown = glibcFunction('int shutdown(int, int)')
     this.poll = this.shutdown && libcFunction('int poll(void *, unsigned long, int)')
-    this.duplicate = this.poll && loadDuplicateDescriptor()
+    this.duplicate = this.poll && loadDuplicate()
   }
 
   get count(): number {
@@ -60,11 +62,11 @@ export class SocketLender {
   }
 
   /** Returns false if the shard has filled up meanwhile, or the process has no descriptor left. */
-  lend(loan: Loan, terms: Omit<SocketLoan, 'id'>): boolean {
+  lend(loan: Loan, socket: Socket, terms: Omit<SocketLoan, 'id' | 'descriptor'>): boolean {
     // Counted first, because another thread may be after the same place.
     this.countLoan(loan.shard, 1)
     const hasRoom = this.countOf(loan.shard) <= this.broker.config.maxSocketsPerShard
-    const descriptor = hasRoom ? this.duplicate!(terms.descriptor) : -1
+    const descriptor = hasRoom ? this.duplicate!(socket) : -1
     if (descriptor < 0) {
       this.countLoan(loan.shard, -1)
       return false

@@ -3,8 +3,10 @@
  * Runs on: Kafka worker. Touches: the port to main, the board, timers.
  */
 import type { Socket } from 'node:net'
+import type { Duplicate } from '#core/threads/mailbox/passed-socket.js'
 import type { KafkaPorts, KafkaSettings } from '#core/frontend/workers/kafka-messages.js'
 import { ThreadBoard } from '#core/frontend/workers/thread-board.js'
+import { loadDuplicate } from '../../shared/duplicate-descriptor.js'
 import type { MainPort } from '../../shared/front-end/main-port.js'
 import type { ShareMember } from '../share/share-sessions.js'
 
@@ -30,6 +32,7 @@ export class Siblings {
   private readonly main: MainPort
   /** By id, what counts an answer. */
   private readonly questions = new Map<number, () => void>()
+  private readonly duplicate: Duplicate | undefined
   private lastId = 0
   private utilization = performance.eventLoopUtilization()
 
@@ -37,6 +40,7 @@ export class Siblings {
     this.thread = thread
     this.board = new ThreadBoard(board)
     this.main = main
+    if (this.exist && thread === 0) this.duplicate = loadDuplicate()
   }
 
   get exist(): boolean {
@@ -78,12 +82,14 @@ export class Siblings {
     else this.send({ kind: 'done', id }, from)
   }
 
-  /** Gives a new, unread socket to the least busy thread. Returns false if that is this one. */
+  /** Gives a new, unread socket to the least busy thread. Returns false if this thread keeps it. */
   passOn(socket: Socket, listener: keyof KafkaPorts): boolean {
     const to = this.board.leastBusy(Math.random)
-    this.board.add(to, 'sockets', 1)
-    if (to === this.thread) return false
-    this.main.send({ kind: 'sibling', to, news: { kind: 'socket', listener } satisfies News, socket }, [socket])
+    const descriptor = to === this.thread ? -1 : (this.duplicate?.(socket) ?? -1)
+    this.board.add(descriptor < 0 ? this.thread : to, 'sockets', 1)
+    if (descriptor < 0) return false
+    this.main.send({ kind: 'sibling', to, news: { kind: 'socket', listener } satisfies News, descriptor })
+    socket.destroy()
     return true
   }
 

@@ -2,13 +2,12 @@
  * The port from a front-end worker to main.
  * Runs on: front-end workers. Touches: its port.
  */
-import { parentPort, receiveMessageOnPort, type Transferable } from 'node:worker_threads'
+import { parentPort, receiveMessageOnPort } from 'node:worker_threads'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { FromFrontEnd, ToFrontEnd } from '#core/frontend/workers/front-end-messages.js'
 
 export interface MainPort {
-  /** The sockets of `moved` go with the message. */
-  send(message: FromFrontEnd, moved?: readonly object[]): void
+  send(message: FromFrontEnd): void
   onMessage(listener: (message: ToFrontEnd) => void): void
   /** Returns a message that has arrived, but has not reached the listener yet. */
   poll(): ToFrontEnd | undefined
@@ -18,8 +17,7 @@ export function openMainPort(): MainPort {
   const port = parentPort
   if (port === null) throw new StreamBusError('USAGE', 'this listener runs in a worker thread only')
   return {
-    // Node's types don't list sockets as transferable yet.
-    send: (message, moved) => port.postMessage(message, moved as Transferable[]),
+    send: (message) => port.postMessage(message),
     onMessage: (listener) => void port.on('message', listener),
     // Only FrontEndProxy posts to this port.
     poll: () => receiveMessageOnPort(port)?.message as ToFrontEnd | undefined,

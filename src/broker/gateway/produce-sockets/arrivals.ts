@@ -1,33 +1,23 @@
 /**
  * Picks the produce sockets out of a listener's new connections, by the tag in their first bytes. That has to happen
  * before TLS begins, because Node.js can't move a TLS session to another thread.
- * Runs on: main. Touches: new sockets, libc through the optional package koffi.
+ * Runs on: main. Touches: new sockets.
  */
 import { randomBytes } from 'node:crypto'
-import { createRequire } from 'node:module'
 import type { Socket } from 'node:net'
+import { loadDuplicate } from '../../process/duplicate-descriptor.js'
 import { plainAddress } from '../transport.js'
 
 /** The callee must close the descriptor. */
 type OnArrival = (descriptor: number, received: Uint8Array) => void
-type Fcntl = (descriptor: number, command: number, argument: number) => number
 
 const tagPattern = /streambus-[0-9a-f]{32}/
 /** A connection that stays silent for longer is served as usual, with the usual timeouts. */
 const firstBytesMs = 1000
-/** Linux's F_DUPFD_CLOEXEC. After a plain dup, child processes would keep connections open. */
-const duplicateCommand = 1030
-/** libuv never closes the descriptors of the standard streams. */
-const lowestDescriptor = 3
 
 export class Arrivals {
   /** By the client's address, and then by tag. */
   private readonly expected = new Map<string, Map<string, OnArrival>>()
-  private fcntl: Fcntl | false | undefined
-
-  get isSupported(): boolean {
-    return (this.fcntl ??= loadFcntl()) !== false
-  }
 
   /** Returns the tag, which works once. */
   expect(address: string, onArrival: OnArrival): string {
@@ -61,26 +51,13 @@ export class Arrivals {
     return true
   }
 
-  /** Node.js closes the descriptor of every socket that it has, so the shard gets a duplicate. */
   private handOver(socket: Socket, address: string, chunk: Buffer): boolean {
     const tag = tagPattern.exec(chunk.toString('latin1'))?.[0] ?? ''
     const onArrival = this.expected.get(address)?.get(tag)
-    if (onArrival === undefined || !this.fcntl) return false
+    if (onArrival === undefined) return false
     this.forget(address, tag)
-    // Node.js has no public way to read the descriptor.
-    const { fd } = (socket as unknown as Record<'_handle', { readonly fd: number }>)['_handle']
-    const descriptor = this.fcntl(fd, duplicateCommand, lowestDescriptor)
+    const descriptor = loadDuplicate()!(socket)
     if (descriptor >= 0) onArrival(descriptor, new Uint8Array(chunk))
     return true
-  }
-}
-
-function loadFcntl(): Fcntl | false {
-  try {
-    if (process.platform !== 'linux') return false
-    const koffi = createRequire(import.meta.url)('koffi') as { load(name: null): { func(signature: string): Fcntl } }
-    return koffi.load(null).func('int fcntl(int, int, long)')
-  } catch {
-    return false
   }
 }

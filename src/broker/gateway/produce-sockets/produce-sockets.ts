@@ -10,6 +10,7 @@ import type { ProducedBatch } from '#core/frontend/shards/produce-target.js'
 import type { ProduceSocketExit, ProduceSocketStart } from '#core/threads/mailbox/socket-loans.js'
 import { produceSocketExitLabels } from '#core/threads/metrics/metric-table.js'
 import { openingMs } from '#core/wire/protocol/produce-socket.js'
+import { loadDuplicate } from '../../process/duplicate-descriptor.js'
 import type { BinarySession } from '../binary-session.js'
 import type { TlsMaterial } from '../transport.js'
 import { clientRule, secureContextOf } from '../ws-server.js'
@@ -129,7 +130,7 @@ export class ProduceSockets {
   private offer(session: BinarySession, shard: number, load: Load): ProduceSocketExit | undefined {
     if (load.suitedBytes < busyBytes) return 'batch'
     const isFull = this.countsByShard[shard]! >= this.services.context.config.maxSocketsPerShard
-    if (isFull || this.grants.size >= this.spareDescriptors() || !this.arrivals.isSupported) return 'limit'
+    if (isFull || this.grants.size >= this.spareDescriptors() || loadDuplicate() === undefined) return 'limit'
     const place = this.placeOf(session, shard)
     const byTopic = this.partitionsByTopic(session, shard, [...load.partitionIds, ...place.earlier])
     if (!byTopic.flat().some((id) => load.partitionIds.has(id))) return 'admission'
