@@ -40,6 +40,7 @@ const bundles = {
   'workers/keys': 'workers/keys/main.ts',
   'workers/archive': 'workers/archive/main.ts',
   'workers/kafka': 'workers/kafka/main.ts',
+  'workers/network': 'workers/network/main.ts',
   'workers/read': 'workers/read/main.ts',
   'workers/filter': 'workers/filter/main.ts',
   'workers/schemas': 'workers/schemas/main.ts',

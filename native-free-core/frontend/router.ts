@@ -122,7 +122,7 @@ export class Router {
     this.pump = new ReplyPump(loop, options.doorbell, [...this.proxies, reads], {
       onTurn: (turnMs) => options.onTurn?.(turnMs),
       afterDrain: () => this.flushSessions(),
-      fanOut: (deadlineMs) => this.subscriptions.fanOut(deadlineMs),
+      fanOut: (deadlineMs) => this.fanOut(deadlineMs),
     })
   }
 
@@ -183,11 +183,16 @@ export class Router {
     this.unflushed.delete(session)
   }
 
+  private fanOut(deadlineMs: number): boolean {
+    const hasMore = this.subscriptions.fanOut(deadlineMs)
+    if (this.unflushed.size > 0) this.flushSessions()
+    return hasMore
+  }
+
   private flushSessions(): void {
-    if (this.unflushed.size > 0) {
-      for (const session of this.unflushed) session.flush()
-      this.unflushed.clear()
-    }
+    // A flush may ask for another.
+    if (this.unflushed.size > 0)
+      for (const session of this.unflushed) if (this.unflushed.delete(session)) session.flush()
     this.stages?.sent()
   }
 }

@@ -26,6 +26,7 @@ import { startFilterWorker } from './threads/filter-worker.js'
 import { purgeAfterMs, DeletedTopicPurger } from './jobs/deleted-topic-purger.js'
 import type { ArchiveProxy } from './threads/archive-proxy.js'
 import { KeysProxy } from './threads/keys-proxy.js'
+import { NetworkThreads } from './threads/network-threads.js'
 import type { FrontEndHost, FrontEndProxy } from './threads/front-end-proxy.js'
 import type { LeaderJobs } from './jobs/leader-jobs.js'
 import type { LiveConfig } from './config/live-config.js'
@@ -39,7 +40,7 @@ import { JobPool } from './jobs/job-pool.js'
 import { Scrubber } from './jobs/scrubber.js'
 import type { SecurityListener, Security } from './security/security.js'
 import { checkStart } from './start-checks.js'
-import { coresForShards, defaultShardCount } from './config/shard-count.js'
+import { coresForShards, defaultShardCount, networkThreadsOf } from './config/shard-count.js'
 import type { TemporaryFolder } from './process/temporary-folder.js'
 import { ClockService } from './jobs/clock-service.js'
 import { type TestHooks, type StartWorker, workersIn } from './test-hooks.js'
@@ -292,6 +293,7 @@ export class BrokerParts {
         startFilterWorker(fleet.frontEnds, this.config, this.dataFolder, listener, router),
       startWorker: this.startWorker(),
       passSocket: (shard, start) => fleet.frontEnds.sockets.pass(shard, start),
+      networkThreads: this.networkThreads(),
       localKeys: this.keys!,
       tracer: this.tracing?.tracer,
       startForwarding: (services) => this.member?.startForwarding(services),
@@ -299,6 +301,13 @@ export class BrokerParts {
       makeTransport: this.around.testHooks?.makeTransport,
       historyIntervalMs: this.around.testHooks?.historyIntervalMs,
     }
+  }
+
+  /** On a small machine, main is the one network thread. */
+  private networkThreads(): NetworkThreads | undefined {
+    const count = networkThreadsOf(this.config)
+    const warn = (message: string): void => this.around.log.warn(message)
+    return count > 1 ? new NetworkThreads(count, (create) => this.startFrontEnd(create), warn) : undefined
   }
 
   private securedWith(gateway: Gateway): SecurityListener {

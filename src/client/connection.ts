@@ -158,22 +158,26 @@ export class Connection {
         lost: (error) => this.lost(error),
         refused: (error) => this.refused(error),
         delivered: (push) => {
-          this.deliveryCount++
-          this.subscriptions.get(push.subscriptionId)?.delivered(push)
+          withSockets: if (this.produceSockets?.carries(push.subscriptionId)) return
+          this.delivered(push)
         },
         subscriptionEnded: (push) => this.subscriptions.get(push.subscriptionId)?.subscriptionEnded(push),
         pushed: (api, body) => {
           if (api === Api.Leaders) this.leadersPushed(body)
-          withSockets: if (api === Api.ProduceSocket) {
+          withSockets: if (api === Api.ProduceSocket || api === Api.DataSocket) {
             const { tls, requestTimeoutMs } = options
-            const home = {
+            const { maxInFlightBytes, maxCreditBytes } = this.hello!
+            this.produceSockets ??= this.platform.produceSockets?.({
               url: this.address.url,
               tls,
               requestTimeoutMs,
-              maxInFlightBytes: this.hello!.maxInFlightBytes,
-            }
-            this.produceSockets ??= this.platform.produceSockets?.({ ...home, drop: (error) => this.drop(error) })
-            this.produceSockets?.offered(body)
+              maxInFlightBytes,
+              maxCreditBytes,
+              drop: (error) => this.drop(error),
+              delivered: (push) => this.delivered(push),
+              start: (...request) => this.start(...request),
+            })
+            this.produceSockets?.offered(api, body)
           }
           nodeOnly: this.platform.pushed?.(api, body)
           for (const user of this.users) user.pushed?.(api, body)
@@ -202,6 +206,11 @@ export class Connection {
     }
     connection.startTimer()
     return connection
+  }
+
+  private delivered(push: DeliveryPush): void {
+    this.deliveryCount++
+    this.subscriptions.get(push.subscriptionId)?.delivered(push)
   }
 
   private leadersPushed(body: ByteReader): void {

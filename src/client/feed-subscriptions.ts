@@ -2,6 +2,7 @@
  * Keeps one subscription open for each partition of a feed, and decides what follows a refusal.
  * Runs on: main thread of clients, browsers. Touches: the connection, the subscriptions of the feed's partitions.
  */
+// oxlint-disable no-unused-labels -- The bundles for browsers leave out the labelled statements.
 import type { ByteWriter } from '#core/base/bytes/byte-writer.js'
 import {
   earliestOffset,
@@ -44,7 +45,12 @@ export class FeedSubscriptions {
 
   create(part: FeedPart, startOffset: number): Subscription {
     const subscriptionId = this.connection.addSubscription({
-      delivered: (push) => this.feed.delivered(part, subscription, push),
+      delivered: (push) => {
+        this.feed.delivered(part, subscription, push)
+        withSockets: if (this.options.filter === undefined && !this.options.decode) {
+          this.connection.produceSockets?.carry(part.partitionId, subscription, () => this.subscribeAll())
+        }
+      },
       subscriptionEnded: (push) => this.subscriptionEnded(part, subscription, push),
     })
     const subscription = new Subscription(subscriptionId, startOffset, this.options.creditBytes)
@@ -113,6 +119,7 @@ export class FeedSubscriptions {
 
   end(subscription: Subscription): void {
     this.connection.removeSubscription(subscription.subscriptionId)
+    withSockets: this.connection.produceSockets?.release(subscription.subscriptionId)
     if (subscription.isActive) this.unsubscribe(subscription)
     subscription.ended()
   }
@@ -128,10 +135,12 @@ export class FeedSubscriptions {
 
   grant({ subscriptionId }: Subscription, creditBytes: number): void {
     if (creditBytes === 0) return
+    withSockets: if (this.connection.produceSockets?.grant(subscriptionId, creditBytes)) return
     this.connection.tell(Api.Credit, (writer) => writeCreditRequest(writer, { subscriptionId, creditBytes }))
   }
 
   private subscriptionEnded(part: FeedPart, subscription: Subscription, push: SubscriptionEndPush): void {
+    withSockets: this.connection.produceSockets?.release(subscription.subscriptionId)
     subscription.ended()
     const error = StreamBusError.fromCode(push.code, push.message)
     // Such an end has no reason. The tick subscribes again, and the refusal of that has one.

@@ -26,7 +26,7 @@ export interface LinkListener {
 }
 
 /** More than any broker may send in one frame. */
-const maxFrameBytes = 256 * 1024 * 1024
+export const maxFrameBytes = 256 * 1024 * 1024
 
 export class Link {
   readonly address: ServerAddress

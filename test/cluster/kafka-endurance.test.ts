@@ -150,7 +150,7 @@ describe('the Kafka listener', () => {
       const ended = new Promise((resolve) => thread.once('exit', resolve))
       thread.stdin!.write(code)
       await fixture.metric('kafka_restarts_total')
-      if (fate === 'hangs') for (let second = 0; second < fixedLimits.kafkaStuckSeconds; second++) check()
+      if (fate === 'hangs') for (let second = 0; second < fixedLimits.stuckThreadSeconds; second++) check()
       await ended
       check()
       await until('it listens', () =>

@@ -2,11 +2,17 @@
  * Producers that are busy enough to get produce sockets: the real client, and one that sends any bytes.
  * Runs on: the test's main thread.
  */
+import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
 import { connect, type Socket } from 'node:net'
 import { setTimeout as delay } from 'node:timers/promises'
 import { expect } from 'chai'
-import { Api, readProduceSocketPush, writeProduceRequest } from '#core/wire/protocol/codecs.generated.js'
+import {
+  Api,
+  readDataSocketPush,
+  readProduceSocketPush,
+  writeProduceRequest,
+} from '#core/wire/protocol/codecs.generated.js'
 import { FrameWriter } from '#core/wire/protocol/frame.js'
 import { type Client, connectOn } from '#src/client/client.js'
 import { nodePlatform } from '#src/client/platform/node-platform.js'
@@ -15,7 +21,8 @@ import { until } from './until.js'
 export const hasProduceSockets = process.platform === 'linux'
 export const socketBatches = 'produce_socket_batches_total'
 export const exits = (reason: string) => `produce_socket_exits_total{reason="${reason}"}`
-const filler = Buffer.alloc(100_000)
+/** It compresses to about half. */
+const filler = Buffer.concat([randomBytes(50_000), Buffer.alloc(50_000)])
 
 /** Writes numbered records to each partition until it is stopped, with several batches in flight. */
 export class BusyProducer {
@@ -71,18 +78,59 @@ export class BusyProducer {
   }
 }
 
+/** Reads a topic from its start, and notes every record that isn't the next of its partition. */
+export class BusyReader {
+  readonly problems: string[] = []
+  readonly nextOffsets: number[] = []
+  readonly consumer
+  private readonly reading: Promise<void>
+
+  constructor(client: Client, topic: string, options = {}) {
+    this.consumer = client.consumer({ topic, from: 'earliest', ...options })
+    this.reading = this.read().catch((error) => void this.problems.push(error.name))
+  }
+
+  get count(): number {
+    return this.nextOffsets.reduce((sum, offset) => sum + offset, 0)
+  }
+
+  private async read(): Promise<void> {
+    for await (const { partition, offset } of this.consumer.records()) {
+      const expected = this.nextOffsets[partition] ?? 0
+      if (offset !== expected) this.problems.push(`partition ${partition} has ${offset} in place of ${expected}`)
+      this.nextOffsets[partition] = offset + 1
+    }
+  }
+
+  async stop(): Promise<void> {
+    await this.consumer.close()
+    await this.reading
+  }
+
+  /** Stops the producer. All its records must arrive, once and in order. */
+  async verify(busy: BusyProducer): Promise<void> {
+    await busy.stop()
+    const count = busy.acknowledged.flat().length
+    await until('all records are read', () => this.count >= count || this.problems.length > 0)
+    expect([...this.problems, ...busy.errors, this.count]).to.deep.equal([count])
+  }
+}
+
 /** Returns a client that has left an offer unused, and that offer. */
-export async function withOffer(options: object, topic: string) {
+export async function withOffer(options: object, topic: string, kind = Api.ProduceSocket) {
   let offer
   const nothing = () => undefined
-  const offered = (body) => (offer = readProduceSocketPush(body))
-  const sockets = { offered, isWaiting: false, socketFor: nothing, flush: nothing, tick: nothing, close: nothing }
+  const read = kind === Api.DataSocket ? readDataSocketPush : readProduceSocketPush
+  const offered = (api, body) => api === kind && (offer = read(body))
+  const unused = ['socketFor', 'flush', 'tick', 'close', 'carry', 'carries', 'grant', 'release']
+  const sockets = { offered, isWaiting: false, ...Object.fromEntries(unused.map((name) => [name, nothing])) }
   const client = await connectOn({ ...nodePlatform, produceSockets: () => sockets }, options)
   const busy = new BusyProducer(client, topic)
+  const reader = kind === Api.DataSocket ? new BusyReader(client, topic) : undefined
   try {
     await until('the broker offers a socket', () => offer)
   } finally {
-    await busy.stop()
+    await Promise.all([busy.stop(), reader?.stop()])
   }
   return { client, offer }
 }
@@ -100,7 +148,7 @@ export async function openByHand(port: number, { tag, secret }) {
     const bytes = Buffer.concat(chunks)
     return Array.from({ length: bytes.length / 28 }, (_, index) => bytes.readUInt32BE(28 * index + 8))
   }
-  return { socket, closed, answeredIds, status: Number(String(head).split(' ')[1] ?? 0) }
+  return { socket, closed, chunks, answeredIds, status: Number(String(head).split(' ')[1] ?? 0) }
 }
 
 export function produceMessage(id: number, partitionId: number, batch: Uint8Array, acks = -1): Buffer {

@@ -151,7 +151,8 @@ export const brokerConfigTable = {
   shards: integerRow(0, 0, 64, 'count',
     'The number of shards: threads that store partitions. 0 takes one less than the available cores, up to 8.'),
   networkThreads: integerRow(0, 0, 16, 'count',
-    "The threads that serve Kafka's clients. 0 takes one for every four available cores, up to 4."),
+    "The threads that serve Kafka's clients. With 2 or more, as many again serve busy StreamBus clients when needed. "
+    + '0 takes one for every four available cores, up to 4.'),
   shardHeapBytes: integerRow(512 * MiB, 64 * MiB, 64 * GiB, 'bytes',
     'The JavaScript heap of each shard, besides journals and rings. It limits how many partitions and producers a '
     + 'shard can hold; see docs/reference/limits.md.'),
@@ -358,11 +359,15 @@ export function memoryBoundBytes(config: BrokerConfig, shardCount: number, conne
   // One batch that is being unpacked, and one that garbage collection has not freed yet.
   const unpacked = 2 * defaultMaxDecompressedBytes
   const threadCount = Math.max(1, config.networkThreads)
+  const thread = rings - peerRings * shardCount + reader + unpacked + readBlockCount * readBlockBytes
+  const dataSockets = Math.min(connectionCount, threadCount * fixedLimits.dataSocketsPerThread)
+  const network = threadCount === 1 ? 0
+    : threadCount * (thread + 2 * borrowedInFlightBytes) + dataSockets * 2 * (config.maxSendBufferBytes + 4 * MiB)
   const kafka = config.kafkaPort < 0 ? 0
     : kafkaWaitingBytes(config) + 2 * config.maxKafkaBufferBytes + (threadCount - 1) * 2 * config.maxInFlightBytes
-      + threadCount * (rings - peerRings * shardCount + reader + unpacked + readBlockCount * readBlockBytes)
+      + threadCount * thread
   return journals + rings + reader + config.maxInFlightBytes + unpacked + sockets + linkBytes(config) + kafka
-    + shardCount * shardSocketBytes(config, shardCount, connectionCount)
+    + network + shardCount * shardSocketBytes(config, shardCount, connectionCount)
 }
 
 /**

@@ -255,7 +255,9 @@ export const fixedLimits = {
   kafkaMembersPerConnection: 16,
   /** As in Kafka. The Java client closes its idle connections a minute earlier. */
   kafkaIdleMs: 600_000,
-  kafkaStuckSeconds: 30,
+  /** A Kafka or network worker that is silent for this long is replaced. */
+  stuckThreadSeconds: 30,
+  dataSocketsPerThread: 64,
   /** How long a change waits for its audit entry, and the entries that a broker keeps while it can't store them. */
   auditWaitMs: 2000,
   auditBacklogBytes: 8 * KiB * KiB,

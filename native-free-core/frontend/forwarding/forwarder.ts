@@ -38,6 +38,8 @@ export interface Forwarder extends ProduceTarget, KeyTarget {
   coordinate(request: GroupRequest): Promise<Uint8Array>
   /** Whether this broker leads the partition. */
   leads(partitionId: number): boolean
+  /** Whether subscriptions read this broker's copy of the partition. */
+  readsHere(partitionId: number): boolean
   /** Returns why the partition's leader can't be reached right now. */
   obstacleOf(partitionId: number): string | undefined
   /** Whether the partition's leader can be reached right now. Any other copy may lack acknowledged records. */

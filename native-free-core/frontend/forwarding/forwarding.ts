@@ -143,6 +143,10 @@ export class Forwarding implements Forwarder {
     return this.routes.brokerFor(partitionId, 'leader') === this.routes.self
   }
 
+  readsHere(partitionId: number): boolean {
+    return this.routes.brokerFor(partitionId, 'nearest') === this.routes.self
+  }
+
   reaches(partitionId: number): boolean {
     return this.routes.brokerFor(partitionId, 'leader') !== nobody
   }

@@ -6,10 +6,11 @@ import { errorTable } from '#core/base/errors/error-table.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { isTransactional } from '../transactions/transactional-writes.js'
 import type { Caller } from '../requests/caller.js'
-import type { FrontEndServices } from '../front-end-services.js'
+import type { BaseServices, FrontEndServices } from '../front-end-services.js'
+import type { CoordinatorCaller } from '../groups/group-proxy.js'
 import { oneOf, optional, partition, topic } from '../requests/json-rules.js'
 import { nameOf } from '../requests/operation-texts.js'
-import { type ProducedBatch, recordsIn } from '../shards/produce-target.js'
+import { type ProducedBatch, type ProduceOwner, recordsIn } from '../shards/produce-target.js'
 
 /** In a body: partition id u32, acks i16, length u32, then the batch. */
 const headBytes = 10
@@ -70,9 +71,7 @@ export const produce = {
     const { cluster, config, router } = services.context
     const { partitionId, acks, length } = produced
     const proxy = router.forwarder ?? router.shardFor(partitionId).proxy
-    const code = isTransactional(produced)
-      ? confirmAndSend(services, caller, produced)
-      : send(services, caller, produced)
+    const code = passOn(services, caller, produced)
     if (code === 0) {
       const recordCount = recordsIn(produced)
       caller.traffic.writtenRecords += recordCount
@@ -92,12 +91,19 @@ export const produce = {
   },
 }
 
-function send({ context: { router }, packed }: FrontEndServices, caller: Caller, produced: ProducedBatch): number {
+type Producer = CoordinatorCaller & ProduceOwner
+
+/** Takes an admitted batch through the remaining checks to its shard. Returns the same as `ShardProxy.produce`. */
+export function passOn(services: BaseServices, caller: Producer, produced: ProducedBatch): number {
+  return isTransactional(produced) ? confirmAndSend(services, caller, produced) : send(services, caller, produced)
+}
+
+function send({ context: { router }, packed }: BaseServices, caller: Producer, produced: ProducedBatch): number {
   const proxy = router.forwarder ?? router.shardFor(produced.partitionId).proxy
   return packed.concerns(caller, produced) ? packed.produce(proxy, caller, produced) : proxy.produce(caller, produced)
 }
 
-function confirmAndSend(services: FrontEndServices, caller: Caller, produced: ProducedBatch): number {
+function confirmAndSend(services: BaseServices, caller: Producer, produced: ProducedBatch): number {
   const writer = {
     caller,
     owner: caller,

@@ -92,7 +92,7 @@ export class Subscription implements FetchSink {
   readonly partitionId: number
   readonly isAutomatic: boolean
   readonly label: SubscriptionLabel | undefined
-  readonly source: SubscriptionSource | undefined
+  source: SubscriptionSource | undefined
   /** Runs after each pause. Resolves with 0 if the subscription may go on at that offset, or with an error's code. */
   recheck: ((offset: number) => Promise<number>) | undefined
   nextOffset: number
@@ -259,7 +259,17 @@ export class Subscriptions {
     this.subscriptionCount--
     subscription.audience.count--
     subscription.state = 'ended'
-    if (subscription.source !== undefined) return subscription.source.remove()
+    if (subscription.source === undefined) this.stopFetching(subscription)
+    else subscription.source.remove()
+  }
+
+  /** From now on, the source sends the subscription's records. */
+  handOver(subscription: Subscription, source: SubscriptionSource): void {
+    subscription.source = source
+    this.stopFetching(subscription)
+  }
+
+  private stopFetching(subscription: Subscription): void {
     if (subscription.fetch !== undefined) this.fetches.cancel(subscription.fetch)
     subscription.fetch = undefined
     const { feed } = subscription
@@ -443,7 +453,7 @@ export class Subscriptions {
   }
 
   private deliverFrom(feed: TailFeed, subscription: Subscription): void {
-    if (subscription.state === 'ended') return
+    if (subscription.state === 'ended' || subscription.source !== undefined) return
     subscription.state = 'idle'
     if (subscription.mayReceive) {
       this.deliver(subscription, feed.block!, feed.ends, feed.lastOffsets, feed.highWatermark)

@@ -8,6 +8,7 @@ import type { BrokerConfig } from '#core/base/config/broker-config.js'
 import type { ErrorName } from '#core/base/errors/error-table.js'
 import type { AuditEntry } from '../auth/audit.js'
 import type { ConnectionSearch, ConnectionsFound } from '../figures/connection-list.js'
+import type { SeenSubscription } from '../figures/connection-state.js'
 import type { ReadCount } from '../figures/read-counters.js'
 import type { ReadRings } from '../reads/read-proxy.js'
 import type { TokenEntry } from '../auth/token-table.js'
@@ -16,7 +17,7 @@ import type { CommandValue } from '#core/cluster/metadata/metadata-state.js'
 import type { QuorumProgress } from '#core/cluster/quorum/quorum-progress.js'
 import type { ShardChannel } from '#core/threads/mailbox/control.js'
 import type { PassedSocket } from '#core/threads/mailbox/passed-socket.js'
-import type { LoanEnd, SocketLoan } from '#core/threads/mailbox/socket-loans.js'
+import type { LoanEnd, ProduceSocketEnd, ProduceSocketStart, SocketLoan } from '#core/threads/mailbox/socket-loans.js'
 import type { StoreSpan } from '../tracing/tracing-messages.js'
 import type { QuotaReport } from '../quotas/quotas.js'
 import type { UsageReport } from '../quotas/usage-board.js'
@@ -78,6 +79,17 @@ export type MainCall =
   | 'quorum'
 export type MainCallResult = CommandValue | Uint8Array | number | QuorumProgress | CheckedBatch | void
 
+/** All subscriptions that a data socket carries. */
+export interface CarriedReport {
+  readonly kind: 'carried'
+  readonly id: number
+  /** The sender's clock, which the subscriptions' times are by. */
+  readonly nowMs: number
+  readonly subscriptions: readonly Omit<SeenSubscription, 'isAutomatic'>[]
+  /** Since the last report. */
+  readonly sentRecords: number
+}
+
 export type ToFrontEnd =
   | { readonly kind: 'changes'; readonly changes: string }
   | { readonly kind: 'image'; readonly image: SharedArrayBuffer }
@@ -90,6 +102,12 @@ export type ToFrontEnd =
   | { readonly kind: 'connections'; readonly id: number; readonly search: ConnectionSearch }
   | { readonly kind: 'quotas'; readonly from: number; readonly report: QuotaReport }
   | { readonly kind: 'sibling'; readonly from: number; readonly news: unknown; readonly socket?: PassedSocket }
+  | {
+      readonly kind: 'dataSocket'
+      readonly id: number
+      readonly start: Omit<ProduceSocketStart, 'descriptor'>
+      readonly socket: PassedSocket
+    }
   | { readonly kind: 'report-traffic' }
   | LoanEnd
   | { readonly kind: 'stop' }
@@ -116,5 +134,7 @@ export type FromFrontEnd<Listening = unknown> =
   /** For one other thread of the same listener, or for all. Main passes it on, with the socket of `descriptor`. */
   | { readonly kind: 'sibling'; readonly to?: number | undefined; readonly news: unknown; readonly descriptor?: number }
   | { readonly kind: 'lend'; readonly loan: SocketLoan }
+  | CarriedReport
+  | ProduceSocketEnd
   | { readonly kind: 'stopped' }
   | { readonly kind: 'traffic-reported' }

@@ -1,7 +1,7 @@
 /**
  * How a shard gets a busy producer's socket. The Kafka worker lends one through main, and gets it back. Main gives a
- * produce socket away for good.
- * Runs on: Kafka worker, shards, main. Touches: the memory of one loan.
+ * produce socket away for good, and in the same way a data socket to a network worker.
+ * Runs on: Kafka and network workers, shards, main. Touches: the memory of one loan.
  */
 import type { BrokerConfig } from '#core/base/config/broker-config.js'
 import type { produceSocketExitLabels } from '../metrics/metric-table.js'
@@ -51,6 +51,9 @@ export interface SocketLoan {
 export interface ProduceSocketTerms extends Pick<SocketLoan, 'payer' | 'limits' | 'board'> {
   readonly secret: string
   readonly partitionIds: ReadonlySet<number>
+  /** Only data sockets use these two. */
+  readonly readPartitionIds: ReadonlySet<number>
+  readonly principal: string
 }
 
 export interface ProduceSocketStart extends ProduceSocketTerms, Pick<SocketLoan, 'descriptor' | 'received'> {

@@ -2984,6 +2984,40 @@ export function readProduceSocketPush(reader: ByteReader): ProduceSocketPush {
   }
 }
 
+/** Offers a busy producer or subscriber a second socket, which a network thread serves. You may ignore it. */
+export interface DataSocketPush {
+  /** Marks the new connection. It works once, for 5 seconds. */
+  readonly tag: string
+  /** Proves that the new connection is yours. */
+  readonly secret: string
+  /** The partitions to which it can write. */
+  readonly partitionIds: readonly number[]
+  /** The largest batch that it takes. */
+  readonly maxBatchBytes: number
+  /** The partitions whose subscriptions it can carry. */
+  readonly readPartitionIds: readonly number[]
+}
+
+export function writeDataSocketPush(writer: ByteWriter, value: DataSocketPush): void {
+  writer.string(value.tag)
+  writer.string(value.secret)
+  writer.count(value.partitionIds.length)
+  for (const item of value.partitionIds) writer.u32(item)
+  writer.u32(value.maxBatchBytes)
+  writer.count(value.readPartitionIds.length)
+  for (const item of value.readPartitionIds) writer.u32(item)
+}
+
+export function readDataSocketPush(reader: ByteReader): DataSocketPush {
+  return {
+    tag: reader.string(),
+    secret: reader.string(),
+    partitionIds: readArray(reader, () => reader.u32()),
+    maxBatchBytes: reader.u32(),
+    readPartitionIds: readArray(reader, () => reader.u32()),
+  }
+}
+
 /** Returns who you are, what you may do, and which features the broker has. */
 export type DescribeSessionRequest = Readonly<Record<never, never>>
 
@@ -5047,6 +5081,7 @@ export const Api = {
   GroupChanged: 32,
   Throttled: 180,
   ProduceSocket: 181,
+  DataSocket: 182,
   DescribeSession: 40,
   ListTopics: 41,
   DescribePipeline: 53,
@@ -5144,6 +5179,7 @@ export const codecs = {
   GroupChanged: { request: { write: writeGroupChangedPush, read: readGroupChangedPush }, response: undefined },
   Throttled: { request: { write: writeThrottledPush, read: readThrottledPush }, response: undefined },
   ProduceSocket: { request: { write: writeProduceSocketPush, read: readProduceSocketPush }, response: undefined },
+  DataSocket: { request: { write: writeDataSocketPush, read: readDataSocketPush }, response: undefined },
   DescribeSession: { request: { write: writeDescribeSessionRequest, read: readDescribeSessionRequest }, response: { write: writeDescribeSessionResponse, read: readDescribeSessionResponse } },
   ListTopics: { request: { write: writeListTopicsRequest, read: readListTopicsRequest }, response: { write: writeListTopicsResponse, read: readListTopicsResponse } },
   DescribePipeline: { request: { write: writeDescribePipelineRequest, read: readDescribePipelineRequest }, response: { write: writeDescribePipelineResponse, read: readDescribePipelineResponse } },

@@ -297,6 +297,16 @@ export const exampleMessages: Examples = {
     request: { tag: 'streambus-0f1e', secret: '2d3c', partitionIds: [4, 6], maxBatchBytes: 1_048_576 },
     response: undefined,
   },
+  DataSocket: {
+    request: {
+      tag: 'streambus-0f1e',
+      secret: '2d3c',
+      partitionIds: [4, 6],
+      maxBatchBytes: 1_048_576,
+      readPartitionIds: [7],
+    },
+    response: undefined,
+  },
   GroupChanged: { request: { group: 'shop', memberId: member.memberId }, response: undefined },
   DescribeSession: {
     request: {},

@@ -942,6 +942,18 @@ export const messageRows: Readonly<Record<string, MessageRow>> = {
     ],
     errors: [],
   },
+  DataSocket: {
+    api: 182, kind: 'push', since: 9, operation: 'none', resource: 'none',
+    about: 'Offers a busy producer or subscriber a second socket, which a network thread serves. You may ignore it.',
+    fields: [
+      field('tag', 'string', 'Marks the new connection. It works once, for 5 seconds.'),
+      field('secret', 'string', 'Proves that the new connection is yours.'),
+      field('partitionIds', 'u32[]', 'The partitions to which it can write.'),
+      field('maxBatchBytes', 'u32', 'The largest batch that it takes.'),
+      field('readPartitionIds', 'u32[]', 'The partitions whose subscriptions it can carry.'),
+    ],
+    errors: [],
+  },
   DescribeSession: {
     api: 40, kind: 'request', since: 2, operation: 'none', resource: 'none',
     about: 'Returns who you are, what you may do, and which features the broker has.',

@@ -1,6 +1,6 @@
 /**
- * What both ends of a produce socket agree on. docs/reference/protocol.md describes the exchange.
- * Runs on: main, shards, clients in Node.js. Touches: nothing.
+ * What both ends of a produce socket or a data socket agree on. docs/reference/protocol.md describes the exchange.
+ * Runs on: main, shard and network workers, clients in Node.js. Touches: nothing.
  */
 import { BatchAttribute, BatchLayout, batchHeaderBytes } from '#core/storage/log/record-batch.js'
 
@@ -12,11 +12,14 @@ export const openingMs = 5000
 const unusual = BatchAttribute.codecMask | BatchAttribute.transactional
 
 /**
- * Whether the batch at bytes[start, start + length) may use a produce socket. Unpacking and transactions need main,
- * and only an idempotent batch can be sent again when the socket ends.
+ * Whether the batch at bytes[start, start + length) may use a data socket. Only an idempotent batch can be sent again
+ * when the socket ends.
  */
+export function suitsDataSocket(bytes: Uint8Array, start: number, length: number, acks: number): boolean {
+  return length >= batchHeaderBytes && (acks === -1 || acks === 1) && bytes[start + BatchLayout.producerIdAt]! < 0x80
+}
+
+/** The same for a produce socket. A shard neither unpacks nor asks coordinators. */
 export function suitsProduceSocket(bytes: Uint8Array, start: number, length: number, acks: number): boolean {
-  if (length < batchHeaderBytes || (acks !== -1 && acks !== 1)) return false
-  const hasProducerId = bytes[start + BatchLayout.producerIdAt]! < 0x80
-  return hasProducerId && (bytes[start + BatchLayout.attributesAt + 1]! & unusual) === 0
+  return suitsDataSocket(bytes, start, length, acks) && (bytes[start + BatchLayout.attributesAt + 1]! & unusual) === 0
 }

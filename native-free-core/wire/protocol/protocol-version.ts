@@ -3,7 +3,10 @@
  * the table.
  * Runs on: every thread, and browsers. Touches: nothing.
  */
-export const protocolVersion = 8
+export const protocolVersion = 9
+
+/** From this version on, a broker may push DataSocket. */
+export const dataSocketProtocolVersion = 9
 
 /** From this version on, a broker knows SendBack. */
 export const sendBackProtocolVersion = 8

@@ -25,6 +25,7 @@ import * as codecs from '#core/wire/protocol/codecs.generated.js'
 import { FrameWriter, MessageFlag, messageHeaderBytes, writeMessageHead } from '#core/wire/protocol/frame.js'
 import {
   clusterProtocolVersion,
+  dataSocketProtocolVersion,
   reasonProtocolVersion,
   refusalProtocolVersion,
 } from '#core/wire/protocol/protocol-version.js'
@@ -63,6 +64,10 @@ export class BinarySession extends Session {
   override leadingProduceBytes(frame: Uint8Array): number {
     if (frame.length <= 5 || frame[4]! * 256 + frame[5]! !== produceApi) return 0
     return frame[0]! * 2 ** 24 + (frame[1]! << 16) + (frame[2]! << 8) + frame[3]!
+  }
+
+  get mayOpenDataSocket(): boolean {
+    return this.protocolVersion >= dataSocketProtocolVersion && this.origin.isPage !== true
   }
 
   protected take(frame: Uint8Array, isBinary: boolean): number {
@@ -351,6 +356,7 @@ export class BinarySession extends Session {
     if (hasUnreadable(block.view, from, to, this.readableCodecs)) {
       return void this.deliverPlain(subscription, block.bytes.slice(from, to), highWatermark)
     }
+    this.context.produceSockets?.countDelivery(this, subscription, to - from)
     this.flush()
     if (isWhole) {
       const at = from - deliveryHeadBytes
@@ -438,8 +444,9 @@ export class BinarySession extends Session {
     this.context.router.flushLater(this)
   }
 
-  offerSocket(push: codecs.ProduceSocketPush): void {
-    codecs.writeProduceSocketPush(this.out.begin(codecs.Api.ProduceSocket, 0, 0), push)
+  offerSocket(push: codecs.ProduceSocketPush | codecs.DataSocketPush): void {
+    if ('readPartitionIds' in push) codecs.writeDataSocketPush(this.out.begin(codecs.Api.DataSocket, 0, 0), push)
+    else codecs.writeProduceSocketPush(this.out.begin(codecs.Api.ProduceSocket, 0, 0), push)
     this.out.end()
     this.flush()
   }

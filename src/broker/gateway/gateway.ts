@@ -51,6 +51,7 @@ import { codecs } from './unpackers.js'
 import type { StartWorker } from '../test-hooks.js'
 import type { TokenTable } from '#core/frontend/auth/token-table.js'
 import type { TlsMaterial, Transport, TransportOptions } from './transport.js'
+import type { NetworkThreads } from '../threads/network-threads.js'
 import { SchemasProxy } from '../threads/schemas-proxy.js'
 import { hasRegistry } from '#core/cluster/metadata/internal-topics.js'
 
@@ -68,6 +69,8 @@ export interface GatewayOptions {
   readonly startWorker: StartWorker
   /** If absent, no client gets a produce socket. */
   readonly passSocket?: PassSocket
+  /** If absent, no client gets a data socket. */
+  readonly networkThreads?: NetworkThreads | undefined
   readonly localKeys?: KeyTarget
   readonly tracer?: StoreTracer | undefined
   /** In a cluster, called before the first request. */
@@ -219,9 +222,14 @@ export class Gateway {
       onEnd,
     })
     // uWebSockets.js can't give a socket away.
-    if (options.passSocket === undefined || this.listeners.frontEnd !== 'ws' || !hasShardSockets(config)) return
+    if (this.listeners.frontEnd !== 'ws') return
+    const threads = {
+      toShard: hasShardSockets(config) ? options.passSocket : undefined,
+      network: options.networkThreads,
+    }
+    if (threads.toShard === undefined && threads.network === undefined) return
     const spareDescriptors = (): number => maxSockets / 2 - this.connectionCount
-    context.produceSockets = new ProduceSockets(services, options.passSocket, spareDescriptors)
+    context.produceSockets = new ProduceSockets(services, threads, spareDescriptors)
     context.produceSockets.tls = options.tls
   }
 

@@ -196,6 +196,7 @@ export class Listeners {
       serve: (exchange) => this.api.serve(exchange),
       connectionId: ++this.connectionsOpened,
       remoteAddress,
+      isPage: Boolean(request.origin),
       principal,
       admit: (session: Session, principal: Principal) => connections.admit(session, principal),
       onAuthenticated: (session: Session) => connections.authenticated(session),

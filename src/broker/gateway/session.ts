@@ -35,6 +35,8 @@ import { SessionQuota } from '#core/frontend/quotas/session-quota.js'
 export interface SessionOrigin {
   readonly connectionId: number
   readonly remoteAddress: string
+  /** Whether a page in a browser has opened it. */
+  readonly isPage?: boolean
   readonly principal: Principal
   /** Returns an error if the principal can't have this connection because there are too many. */
   admit(session: Session, principal: Principal): StreamBusError | undefined
@@ -86,7 +88,7 @@ export abstract class Session implements SocketHandler, Caller, Flushable, SeenC
   private readonly inbox: SessionInbox
   /** The size of the largest unusually large frame that was sent while the buffer had space. */
   private largeFrameBytes = 0
-  private readonly origin: SessionOrigin
+  protected readonly origin: SessionOrigin
   private rejection: NodeJS.Timeout | undefined
 
   constructor(context: GatewayContext, services: FrontEndServices, socket: Socket, origin: SessionOrigin) {

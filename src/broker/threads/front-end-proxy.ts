@@ -15,6 +15,7 @@ import type { ConnectionSearch, ConnectionsFound } from '#core/frontend/figures/
 import type { QuotaReport } from '#core/frontend/quotas/quotas.js'
 import { brokerCaller } from '#core/frontend/groups/broker-caller.js'
 import type {
+  CarriedReport,
   ClusterView,
   CoordinatorCall,
   FromFrontEnd,
@@ -23,6 +24,7 @@ import type {
   MainCallResult,
   ToFrontEnd,
 } from '#core/frontend/workers/front-end-messages.js'
+import type { ProduceSocketEnd } from '#core/threads/mailbox/socket-loans.js'
 import type { ClusterControl } from '../cluster/cluster-control.js'
 import { clusterViewOf } from '../cluster/cluster-view.js'
 import { eventLoop } from '../gateway/event-loop.js'
@@ -91,15 +93,20 @@ export abstract class FrontEndProxy<Listening = unknown> {
   protected abstract rings(): FrontEndRings
 
   /** Adds the front end's own settings for the next thread. A replacement must get the ports of its predecessor. */
-  protected abstract settingsOf(common: FrontEndSettings): FrontEndSettings
+  protected settingsOf(common: FrontEndSettings): FrontEndSettings {
+    return common
+  }
 
   /** Called whenever a thread has begun to accept clients. */
-  protected abstract onListening(listening: Listening): void
+  protected onListening?(listening: Listening): void
 
   protected onEnded?(): void
 
+  /** For a front end that gets its sockets from main. */
+  protected onSocketNews?(news: CarriedReport | ProduceSocketEnd): void
+
   /** Called before a thread that has ended is replaced. */
-  protected abstract onRestart(): void
+  protected onRestart?(): void
 
   protected viewOf(control: ClusterControl): ClusterView {
     return clusterViewOf(control, this.host.broker.image())
@@ -208,7 +215,7 @@ export abstract class FrontEndProxy<Listening = unknown> {
     const { name, stuckSeconds } = this.options
     if (this.worker === undefined) {
       log.error(`the ${name} thread has ended; starting a new one. Its clients connect again by themselves`)
-      this.onRestart()
+      this.onRestart?.()
       this.spawn().catch((error: unknown) => onFatal(StreamBusError.from(error)))
     } else if (++this.silentChecks === stuckSeconds) {
       log.error(`the ${name} thread has not answered for ${stuckSeconds} seconds; ending it`)
@@ -220,7 +227,7 @@ export abstract class FrontEndProxy<Listening = unknown> {
     const { log, gateway } = this.host
     switch (message.kind) {
       case 'listening':
-        this.onListening(message.listening)
+        this.onListening?.(message.listening)
         return this.starting?.resolve()
       case 'failed':
         return this.starting?.reject(StreamBusError.fromCode(message.code, message.message, message.remedy))
@@ -246,6 +253,9 @@ export abstract class FrontEndProxy<Listening = unknown> {
         return this.shareQuotas(message.report)
       case 'sibling':
         return this.relay(message)
+      case 'carried':
+      case 'produceSocketEnded':
+        return this.onSocketNews?.(message)
       case 'alive':
         gateway.services.usageBoard.add(message.usage)
         this.silentChecks = 0

@@ -45,7 +45,7 @@ export class KafkaProxy extends FrontEndProxy<KafkaListening> {
   /** Tests pass `every` in place of the timer that checks the thread. */
   constructor(host: FrontEndHost, listener: KafkaListener, every?: EventLoop['every']) {
     const { proxies: siblings } = listener
-    super(host, { name: 'Kafka', file: 'kafka', stuckSeconds: fixedLimits.kafkaStuckSeconds, every, siblings })
+    super(host, { name: 'Kafka', file: 'kafka', stuckSeconds: fixedLimits.stuckThreadSeconds, every, siblings })
     this.listener = listener
     this.thread = siblings.push(this) - 1
   }
@@ -71,7 +71,7 @@ export class KafkaProxy extends FrontEndProxy<KafkaListening> {
     }
   }
 
-  protected settingsOf(common: FrontEndSettings): FrontEndSettings & Omit<KafkaSettings, 'view'> {
+  protected override settingsOf(common: FrontEndSettings): FrontEndSettings & Omit<KafkaSettings, 'view'> {
     const { ports, board } = this.listener
     return { ...common, ports, thread: this.thread, threadCount: board.threadCount, board: board.memory }
   }
@@ -80,7 +80,7 @@ export class KafkaProxy extends FrontEndProxy<KafkaListening> {
     return this.view!.of(this.host.broker.image())
   }
 
-  protected onListening({ ports, addresses }: KafkaListening): void {
+  protected override onListening({ ports, addresses }: KafkaListening): void {
     if (this.thread > 0) return
     this.listener.ports = ports
     this.addresses = [addresses.internal, addresses.external ?? []].flat().map(addressText)
@@ -91,7 +91,7 @@ export class KafkaProxy extends FrontEndProxy<KafkaListening> {
     this.listener.board.clear(this.thread)
   }
 
-  protected onRestart(): void {
+  protected override onRestart(): void {
     const { writer } = this.host.gateway.metrics
     writer.add(writer.index('streambus_kafka_restarts_total'), 1)
   }

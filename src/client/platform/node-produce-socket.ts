@@ -3,12 +3,15 @@
  * Runs on: main thread of clients. Touches: its socket.
  */
 import type { Socket } from 'node:net'
+import type { ByteReader } from '#core/base/bytes/byte-reader.js'
 import type { ProduceBatch } from '#core/client/produce-batch.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { Api, readProduceResponse, writeProduceRequest } from '#core/wire/protocol/codecs.generated.js'
-import { FrameWriter, MessageFlag, messageHeaderBytes, readFrame } from '#core/wire/protocol/frame.js'
+import { type FrameWriter, MessageFlag, type MessageHeader, readFrame } from '#core/wire/protocol/frame.js'
 import { RequestsByNumber } from '#core/wire/protocol/requests-by-number.js'
+import { SocketWriter } from '#core/wire/protocol/socket-writer.js'
 import type { BatchSender, Slot } from '../batch-sender.js'
+import { MessageJoiner } from './node-message-joiner.js'
 import type { BatchSocket } from './platform.js'
 
 interface SentBatch {
@@ -20,33 +23,26 @@ interface SentBatch {
   readonly sentAtMs: number
 }
 
-interface Limits {
+export interface Limits {
   readonly maxBatchBytes: number
   readonly maxInFlightBytes: number
 }
 
-const answerBytes = messageHeaderBytes + 16
-/** Gathering more for one write saves nothing. */
-const fullWriteBytes = 128 * 1024
-/** New memory for each write would cause a full garbage collection every 64 MB. */
-const maxSpareWriters = 8
-
 export class ProduceSocket implements BatchSocket {
   readonly limits: Limits
+  protected readonly out: SocketWriter
   private readonly socket: Socket
-  private readonly spareWriters: FrameWriter[]
+  private readonly joiner = new MessageJoiner()
   private readonly unanswered = new RequestsByNumber<SentBatch>()
   private readonly heldUp = new Map<Slot, BatchSender>()
   private onEnd: (() => void) | undefined
-  private writer: FrameWriter | undefined
-  private partialAnswer: Buffer | undefined
   private inFlightBytes = 0
   private lastId = 0
 
   constructor(socket: Socket, limits: Limits, spareWriters: FrameWriter[], onEnd: () => void) {
     this.socket = socket
     this.limits = limits
-    this.spareWriters = spareWriters
+    this.out = new SocketWriter(socket, spareWriters)
     this.onEnd = onEnd
     // The client's own connection keeps the process alive.
     socket
@@ -54,6 +50,10 @@ export class ProduceSocket implements BatchSocket {
       .unref()
       .on('data', (chunk: Buffer) => this.receive(chunk))
     for (const event of ['end', 'error', 'close']) socket.on(event, () => this.close())
+  }
+
+  get isClosed(): boolean {
+    return this.onEnd === undefined
   }
 
   get isWaiting(): boolean {
@@ -67,49 +67,42 @@ export class ProduceSocket implements BatchSocket {
   /** Call `flush` after the last batch. */
   send(sender: BatchSender, slot: Slot, batch: ProduceBatch, acks: number, sentAtMs: number): boolean {
     const sizeBytes = batch.bytes!.length
-    if (this.isWaiting && this.inFlightBytes + sizeBytes > this.limits.maxInFlightBytes) {
+    if (this.inFlightBytes > 0 && this.inFlightBytes + sizeBytes > this.limits.maxInFlightBytes) {
       this.heldUp.set(slot, sender)
       return false
     }
     const id = (this.lastId = (this.lastId + 1) >>> 0)
-    const writer = (this.writer ??= this.spareWriters.pop() ?? new FrameWriter())
-    writeProduceRequest(writer.begin(Api.Produce, 0, id), { partitionId: slot.partitionId, acks, batch: batch.bytes! })
-    writer.end()
+    const request = { partitionId: slot.partitionId, acks, batch: batch.bytes! }
+    writeProduceRequest(this.out.begin(Api.Produce, 0, id), request)
+    this.out.end()
     slot.producer.sent(batch)
     this.unanswered.add(id, { sender, slot, batch, attempt: batch.attemptCount, sizeBytes, sentAtMs })
     this.inFlightBytes += sizeBytes
-    if (writer.sizeBytes >= fullWriteBytes) this.flush()
     return true
   }
 
   flush(): void {
-    const { writer, spareWriters } = this
-    if (writer === undefined) return
-    this.writer = undefined
-    this.socket.write(writer.view(), (error) => {
-      writer.reset()
-      if (!error && spareWriters.length < maxSpareWriters) spareWriters.push(writer)
-    })
+    this.out.flush()
   }
 
   private receive(chunk: Buffer): void {
-    const bytes = this.partialAnswer === undefined ? chunk : Buffer.concat([this.partialAnswer, chunk])
-    const end = bytes.length - (bytes.length % answerBytes)
-    this.partialAnswer = end === bytes.length ? undefined : bytes.subarray(end)
-    if (end === 0) return
-    // They go before the slots that these answers activate, which would otherwise take all the room again.
-    if (this.heldUp.size > 0) this.resume()
     try {
-      readFrame(bytes.subarray(0, end), ({ api, flags, correlationId }, body) => {
-        const { baseOffset } = readProduceResponse(body)
-        const sent = api === Api.Produce && flags === MessageFlag.response && this.unanswered.take(correlationId)
-        if (!sent) return this.close()
-        this.inFlightBytes -= sent.sizeBytes
-        if (isCurrent(sent)) sent.sender.acknowledged(sent.slot, sent.batch, baseOffset)
-      })
+      const messages = this.joiner.push(chunk)
+      if (messages === undefined) return
+      // They go before the slots that these answers activate, which would otherwise take all the room again.
+      if (this.heldUp.size > 0) this.resume()
+      readFrame(messages, (header, body) => void (this.isClosed || this.take(header, body)))
     } catch {
       this.close()
     }
+  }
+
+  protected take({ api, flags, correlationId }: MessageHeader, body: ByteReader): void {
+    const { baseOffset } = readProduceResponse(body)
+    const sent = api === Api.Produce && flags === MessageFlag.response && this.unanswered.take(correlationId)
+    if (!sent) return this.close()
+    this.inFlightBytes -= sent.sizeBytes
+    if (isCurrent(sent)) sent.sender.acknowledged(sent.slot, sent.batch, baseOffset)
   }
 
   /** The unanswered batches are sent again. `error` is given if the connection has ended too. */

@@ -11,6 +11,8 @@ import type * as spans from '../spans.js'
 import type { ByteReader } from '#core/base/bytes/byte-reader.js'
 import type { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { ProduceBatch } from '#core/client/produce-batch.js'
+import type { Subscription } from '#core/client/subscription.js'
+import type { DeliveryPush } from '#core/wire/protocol/codecs.generated.js'
 import type { BatchSender, SenderOptions, Slot } from '../batch-sender.js'
 
 export interface Platform {
@@ -154,6 +156,10 @@ export interface ProduceSocketHome extends Pick<SocketRequest, 'url' | 'tls'> {
   readonly requestTimeoutMs: number
   readonly maxInFlightBytes: number
   drop(error: StreamBusError): void
+  readonly maxCreditBytes: number
+  /** Receives a delivery from a data socket. */
+  delivered(push: DeliveryPush): void
+  start: Connection['start']
 }
 
 export interface BatchSocket {
@@ -161,10 +167,21 @@ export interface BatchSocket {
   send(sender: BatchSender, slot: Slot, batch: ProduceBatch, acks: number, nowMs: number): boolean
 }
 
-/** The sockets that carry a connection's batches straight to the broker's shards. They end with the connection. */
+/** The sockets between a connection's client and other threads of its broker. They end with the connection. */
 export interface ProduceSockets {
   readonly isWaiting: boolean
-  offered(body: ByteReader): void
+  offered(api: number, body: ByteReader): void
+  /**
+   * Moves an active subscription to a data socket, if one can carry it. When that socket ends, so does the
+   * subscription, and `subscribeAgain` is called.
+   */
+  carry(partitionId: number, subscription: Subscription, subscribeAgain: () => void): void
+  /** Whether the connection's own deliveries for the subscription must be dropped. */
+  carries(subscriptionId: number): boolean
+  /** Returns false if the credit belongs on the connection. */
+  grant(subscriptionId: number, creditBytes: number): boolean
+  /** Call it when a subscription ends. */
+  release(subscriptionId: number): void
   /** Returns undefined if the batch must use the connection itself. */
   socketFor(partitionId: number, batch: ProduceBatch, options: SenderOptions): BatchSocket | undefined
   flush(): void

@@ -21,7 +21,7 @@ import { descriptorOf } from '#core/threads/mailbox/passed-socket.js'
 import { FrameQueue } from '../../shared/peer-wire/frame-queue.js'
 import { FrameReader } from '../../shared/peer-wire/frame-reader.js'
 import { Kind, noBytes } from '../../shared/peer-wire/wire.js'
-import { loadTls } from '../sockets/produce-handshake.js'
+import { loadTls } from '../../shared/produce-sockets/produce-handshake.js'
 
 export interface ShardPlace {
   readonly shard: number

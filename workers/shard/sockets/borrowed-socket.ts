@@ -18,7 +18,7 @@ import type { ProducerStart } from '../../shared/kafka-lane/producer-starts.js'
 import { SentBatches } from '../../shared/kafka-lane/sent-batches.js'
 import { Verdicts } from '../../shared/kafka-lane/verdicts.js'
 import type { ShardSocket, ShardSockets } from './shard-sockets.js'
-import { SocketTurns } from './socket-turns.js'
+import { SocketTurns } from '../../shared/socket-turns.js'
 
 /**
  * A socket goes back after this long without a request. If the client has stalled, the lender's timeouts apply. If the

@@ -10,6 +10,7 @@ import { Accounts } from '#core/frontend/fair/accounts.js'
 import { ThreadGate } from '#core/frontend/fair/thread-gate.js'
 import { FrontEndMetrics } from '#core/frontend/figures/front-end-metrics.js'
 import { ProduceStages } from '#core/frontend/shards/produce-stages.js'
+import type { ProducedBatch } from '#core/frontend/shards/produce-target.js'
 import { ShardProxy } from '#core/frontend/shards/shard-proxy.js'
 import { type FromShard, shardOf } from '#core/threads/mailbox/control.js'
 import type { LoanUsage, ProduceSocketStart, SocketLoan, ToBorrower } from '#core/threads/mailbox/socket-loans.js'
@@ -18,8 +19,8 @@ import { sharedClockOffsetMs } from '#core/threads/metrics/shared-clock.js'
 import { eventLoop } from '../../shared/event-loop.js'
 import { KafkaMetrics } from '../../shared/kafka-lane/kafka-metrics.js'
 import { ProduceLane } from '../../shared/kafka-lane/produce-lane.js'
+import { ProduceSocket, type SocketHost } from '../../shared/produce-sockets/produce-socket.js'
 import { BorrowedSocket } from './borrowed-socket.js'
-import { ProduceSocket } from './produce-socket.js'
 
 export interface ShardSocket {
   readonly account: Account
@@ -37,7 +38,7 @@ const reviewIntervalMs = 100
 /** Shards don't signal when they free space in a ring. */
 const retryMs = 1
 
-export class ShardSockets {
+export class ShardSockets implements SocketHost {
   readonly lane = new ProduceLane()
   readonly metrics: KafkaMetrics
   /** For streambus.v1. It shares the writer of `metrics`. */
@@ -169,6 +170,11 @@ export class ShardSockets {
     const waiting = proxy.hasWaiting ? [...this.sockets].filter((socket) => proxy.isWaiting(socket)) : []
     proxy.refill()
     for (const socket of waiting) socket.advance()
+  }
+
+  produce(socket: ProduceSocket, batch: ProducedBatch): number {
+    this.wake()
+    return this.proxyFor(batch.partitionId).produce(socket, batch)
   }
 
   proxyFor(partitionId: number): ShardProxy {

@@ -7,7 +7,7 @@ import type { FromShard } from '#core/threads/mailbox/control.js'
 import { ended } from '../../shared/thread-port.js'
 import type { ShardThread } from '../shard-thread.js'
 import { EarlySync } from './early-sync.js'
-import { loadTls } from './produce-handshake.js'
+import { loadTls } from '../../shared/produce-sockets/produce-handshake.js'
 import { ShardSockets } from './shard-sockets.js'
 
 /** A turn of the event loop reads at most 512 KiB from a TLS socket, but 2 MiB from a plain one. */

@@ -67,6 +67,7 @@ export abstract class FrontEndThread<
 > {
   /** Its values change while the broker runs. */
   readonly config: BrokerConfig
+  readonly main: MainPort
   readonly cluster: Cluster
   readonly metrics: Metrics
   readonly router: Router
@@ -80,8 +81,9 @@ export abstract class FrontEndThread<
   protected tokens: TokenTable | undefined
   /** This many connections may wait to authenticate, and as many again may be in their TLS handshake. */
   protected readonly maxUnauthenticated: number
+  /** False if main logs the clients in, and applies their quotas. */
+  protected readonly hasLogins: boolean = true
   private readonly name: string
-  private readonly main: MainPort
   private readonly oidc: LazyOidc
   private readonly meters: MeterReader
   private bugCount = 0
@@ -155,6 +157,13 @@ export abstract class FrontEndThread<
   /** For a listener with several threads. */
   protected fromSibling?(message: Extract<ToFrontEnd, { kind: 'sibling' }>): void
 
+  /** For a front end that gets its sockets from main. */
+  protected adopt?(message: Extract<ToFrontEnd, { kind: 'dataSocket' }>): void
+
+  protected get isProducing(): boolean {
+    return [...this.connections.all].some(({ isProducing }) => isProducing)
+  }
+
   private createOidc(): LazyOidc {
     const logAs = (level: 'info' | 'warn') => (message: string) =>
       this.main.send({ kind: 'log', level, message: `${this.name} listener: ${message}` })
@@ -197,7 +206,7 @@ export abstract class FrontEndThread<
       this.router.start()
       const listening = await this.listen()
       setInterval(() => this.publishMetrics(), publishIntervalMs)
-      setInterval(() => this.reportQuotas(), publishIntervalMs)
+      if (this.hasLogins) setInterval(() => this.reportQuotas(), publishIntervalMs)
       setInterval(() => this.everySecond(), 1000)
       this.main.send({ kind: 'listening', listening })
     } catch (error) {
@@ -211,7 +220,7 @@ export abstract class FrontEndThread<
   }
 
   /** After a read of a segment: the file may belong to a new topic with the name of a deleted one. */
-  private newestImage(): MetadataImage {
+  newestImage(): MetadataImage {
     for (let message = this.main.poll(); message !== undefined; message = this.main.poll()) this.receive(message)
     return this.image()
   }
@@ -221,12 +230,13 @@ export abstract class FrontEndThread<
     if (message.kind === 'config') {
       Object.assign(this.config, message.config)
       this.router.reconfigure()
-      this.oidc.tick()
+      if (this.hasLogins) this.oidc.tick()
     } else if (message.kind === 'tokens') this.replaceTokens(new TokenTable(message.tokens, tokenHashing))
     else if (message.kind === 'tls') this.replaceTls(message.tls)
     else if (message.kind === 'connections') void this.findConnections(message.id, message.search)
     else if (message.kind === 'quotas') this.services.quotas.receive(message.report, message.from)
     else if (message.kind === 'sibling') queueMicrotask(() => this.fromSibling?.(message))
+    else if (message.kind === 'dataSocket') queueMicrotask(() => this.adopt?.(message))
     else if (message.kind === 'report-traffic') this.reportTraffic()
     else if (message.kind === 'stop') queueMicrotask(() => void this.stop())
     else if (message.kind === 'loanEnded') queueMicrotask(() => this.loanEnded?.(message))
@@ -274,7 +284,7 @@ export abstract class FrontEndThread<
   private everySecond(): void {
     this.services.quotas.tick()
     const { reads, writes, refusedWrites } = this.metrics
-    this.oidc.tick()
+    if (this.hasLogins) this.oidc.tick()
     this.review()
     this.main.send({
       kind: 'alive',
@@ -303,7 +313,7 @@ export abstract class FrontEndThread<
     this.stopListening()
     const untilMs = eventLoop.nowMs() + stopPatienceMs
     const { all } = this.connections
-    while ([...all].some(({ isProducing }) => isProducing) && eventLoop.nowMs() < untilMs) await delay(10)
+    while (this.isProducing && eventLoop.nowMs() < untilMs) await delay(10)
     // Closing a socket with unread requests resets it, and the client could lose the responses that it hasn't read.
     if (all.size > 0) await delay(lastResponsesMs)
     for (const connection of all) connection.close()

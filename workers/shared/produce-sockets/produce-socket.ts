@@ -1,7 +1,7 @@
 /**
- * Takes one client's batches for this shard's partitions, and answers those that are stored. Anything else ends the
- * socket: the client then sends what is unanswered to main, which is the only source of errors.
- * Runs on: shard worker. Touches: its socket, its board, this thread's rings to its own shard.
+ * Takes one client's batches for the partitions that main has granted, and answers those that are stored. Anything else
+ * ends the socket: the client then sends what is unanswered to main, which is the only source of errors.
+ * Runs on: shard and network workers. Touches: its socket, its board, this thread's rings.
  *
  *   opening -> serving -> draining (no batch starts) -> closing (all answers are written) -> ended
  */
@@ -10,38 +10,63 @@ import { borrowedInFlightBytes } from '#core/base/config/buffer-sizes.js'
 import { assert } from '#core/base/errors/assert.js'
 import { readIntoSharedBuffer } from '#core/frontend/connections/socket-reads.js'
 import type { Account } from '#core/frontend/fair/account.js'
-import { receiveMsPerByte } from '#core/frontend/fair/thread-gate.js'
-import { kindOf } from '#core/frontend/figures/front-end-metrics.js'
-import { type ProduceOutcome, type ProduceOwner, recordsIn } from '#core/frontend/shards/produce-target.js'
+import { receiveMsPerByte, type ThreadGate } from '#core/frontend/fair/thread-gate.js'
+import { type FrontEndMetrics, kindOf } from '#core/frontend/figures/front-end-metrics.js'
+import {
+  type ProducedBatch,
+  type ProduceOutcome,
+  type ProduceOwner,
+  recordsIn,
+} from '#core/frontend/shards/produce-target.js'
 import {
   LoanBoard,
   LoanState,
   type LoanUsage,
+  type ProduceSocketEnd,
   type ProduceSocketExit,
   type ProduceSocketStart,
 } from '#core/threads/mailbox/socket-loans.js'
 import { Api } from '#core/wire/protocol/codecs.generated.js'
-import { FrameWriter, MessageFlag } from '#core/wire/protocol/frame.js'
-import { openingMs } from '#core/wire/protocol/produce-socket.js'
+import { type FrameWriter, MessageFlag } from '#core/wire/protocol/frame.js'
+import { openingMs, suitsProduceSocket } from '#core/wire/protocol/produce-socket.js'
+import { SocketWriter } from '#core/wire/protocol/socket-writer.js'
 import { shakeHands } from './produce-handshake.js'
 import { ProduceReader } from './produce-reader.js'
-import type { ShardSocket, ShardSockets } from './shard-sockets.js'
-import { SocketTurns } from './socket-turns.js'
+import { SocketTurns } from '../socket-turns.js'
+
+/** What the sockets of one thread share. */
+export interface SocketHost {
+  readonly turns: ThreadGate
+  readonly nativeMetrics: FrontEndMetrics
+  /** The unanswered batches of all sockets. */
+  inFlightBytes: number
+  /** The sockets add what they receive. */
+  newBytes: number
+  accountOf(payer: ProduceSocketStart['payer'], usage: LoanUsage): Account
+  /** Like `ShardProxy.produce`. It also wakes the shard. */
+  produce(socket: ProduceSocket, batch: ProducedBatch): number
+  /** Whether a batch of the socket waits for room in a ring. */
+  isWaiting(socket: ProduceSocket): boolean
+  flushLater(socket: ProduceSocket): void
+  ended(socket: ProduceSocket, end: ProduceSocketEnd): void
+  reportBug(thrown: unknown): void
+}
 
 const produceKind = kindOf(Api.Produce)
 const closingMs = 1000
+const spareWriters: FrameWriter[] = []
 
-export class ProduceSocket implements ShardSocket, ProduceOwner {
+export class ProduceSocket implements ProduceOwner {
   readonly account: Account
-  private readonly host: ShardSockets
-  private readonly id: number
-  private readonly start: ProduceSocketStart
+  protected readonly id: number
+  protected readonly start: ProduceSocketStart
+  protected readonly out: SocketWriter
+  private readonly host: SocketHost
   private readonly board: LoanBoard
   private readonly reader: ProduceReader
   private readonly turns: SocketTurns
-  private readonly answers = new FrameWriter(512)
   private readonly usage: LoanUsage = { receivedBytes: 0, sentBytes: 0, writtenRecords: 0, timeUs: 0, waitedBytes: 0 }
-  private socket: Socket
+  protected socket: Socket
   private phase: 'opening' | 'serving' | 'draining' | 'closing' | 'ended' = 'opening'
   private deadlineMs = performance.now() + openingMs
   private exit: ProduceSocketExit = 'unopened'
@@ -49,15 +74,39 @@ export class ProduceSocket implements ShardSocket, ProduceOwner {
   private inFlightBytes = 0
   private isFlushDue = false
 
-  constructor(host: ShardSockets, id: number, start: ProduceSocketStart) {
+  constructor(host: SocketHost, id: number, start: ProduceSocketStart, suits = suitsProduceSocket) {
     this.host = host
     this.id = id
     this.start = start
     this.board = new LoanBoard(start.board)
-    this.reader = new ProduceReader(start.partitionIds, start.limits.requestBytes)
+    this.reader = new ProduceReader(start.partitionIds, start.limits.requestBytes, suits)
     this.account = host.accountOf(start.payer, this.usage)
     this.turns = new SocketTurns(host.turns, this, 'frame')
     this.socket = new Socket({ fd: start.descriptor }).setNoDelay()
+    const write = (bytes: Uint8Array, done: (error?: Error | null) => void): void => {
+      if (!this.socket.writable) return
+      host.nativeMetrics.sent(bytes.length)
+      this.usage.sentBytes += bytes.length
+      this.socket.write(bytes, done)
+    }
+    this.out = new SocketWriter({ write }, spareWriters, () => this.written())
+  }
+
+  /** False from the moment at which main ends the grant. */
+  protected get isServing(): boolean {
+    return this.phase === 'serving' && this.board.state === LoanState.open
+  }
+
+  /** Whether the client has left so much unread that its requests have to wait. The next review looks again. */
+  protected get isBackedUp(): boolean {
+    return this.socket.writableNeedDrain
+  }
+
+  /** Serves a message other than Produce, or returns false. */
+  protected serve?(request: Uint8Array): boolean
+
+  protected written(): void {
+    // Answers are small, so nothing waits for them to leave.
   }
 
   open(): void {
@@ -73,7 +122,7 @@ export class ProduceSocket implements ShardSocket, ProduceOwner {
     })
   }
 
-  private receive(chunk: Uint8Array): void {
+  protected receive(chunk: Uint8Array): void {
     if (this.phase !== 'serving') return
     this.usage.receivedBytes += chunk.length
     this.host.newBytes += chunk.length
@@ -103,11 +152,16 @@ export class ProduceSocket implements ShardSocket, ProduceOwner {
     const { host, reader } = this
     for (let batch = reader.peek(); batch !== 'incomplete'; batch = reader.peek()) {
       if (batch === 'unsuited') return this.drain('batch')
-      if (this.board.state !== LoanState.open) return this.drain('closed')
-      if (!this.hasRoom(batch.length) || !this.turns.tryEnter()) return false
-      host.wake()
+      if (!this.isServing) return this.drain('closed')
+      if (this.isBackedUp || (batch !== 'request' && !this.hasRoom(batch.length)) || !this.turns.tryEnter())
+        return false
+      if (batch === 'request') {
+        if (!this.serve?.(reader.request)) return this.drain('batch')
+        host.nativeMetrics.received(reader.skip())
+        continue
+      }
       batch.startedMs = performance.now()
-      if (host.proxyFor(batch.partitionId).produce(this, batch) !== 0) return this.drain('refused')
+      if (host.produce(this, batch) !== 0) return this.drain('refused')
       this.inFlightCount++
       this.inFlightBytes += batch.length
       host.inFlightBytes += batch.length
@@ -124,39 +178,36 @@ export class ProduceSocket implements ShardSocket, ProduceOwner {
   private hasRoom(sizeBytes: number): boolean {
     const { host } = this
     const { inFlightRequests, inFlightBytes } = this.start.limits
-    // The client doesn't read its answers. The next review looks again.
-    if (this.socket.writableNeedDrain) return false
     if (this.inFlightCount === 0) return true
     if (this.inFlightCount >= inFlightRequests || this.inFlightBytes + sizeBytes > inFlightBytes) return false
     return host.inFlightBytes < borrowedInFlightBytes && !host.isWaiting(this)
   }
 
   produced({ token, code, baseOffset, logStartOffset, batchBytes, startedMs }: ProduceOutcome): void {
-    const { host, answers } = this
+    const { host, out } = this
     assert(this.inFlightCount > 0, 'a socket gets an outcome with nothing in flight')
     this.inFlightCount--
     this.inFlightBytes -= batchBytes
     host.inFlightBytes -= batchBytes
     if (code === 0) {
-      const body = answers.begin(Api.Produce, MessageFlag.response, token)
+      const body = out.begin(Api.Produce, MessageFlag.response, token)
       body.i64(baseOffset)
       body.i64(logStartOffset)
-      answers.end()
+      out.end()
       host.nativeMetrics.answered(produceKind, performance.now() - startedMs, false)
     } else this.drain('refused')
-    if (!this.isFlushDue) host.flushLater(this)
+    this.flushLater()
+  }
+
+  protected flushLater(): void {
+    if (!this.isFlushDue) this.host.flushLater(this)
     this.isFlushDue = true
   }
 
   flush(): void {
-    const { answers, socket } = this
+    const { socket } = this
     this.isFlushDue = false
-    if (answers.sizeBytes > 0 && socket.writable) {
-      this.host.nativeMetrics.sent(answers.sizeBytes)
-      this.usage.sentBytes += answers.sizeBytes
-      socket.write(Buffer.from(answers.view()))
-    }
-    answers.reset()
+    this.out.flush()
     if (socket.destroyed) this.close()
     else if (this.phase !== 'serving' || socket.isPaused()) this.advance()
   }
@@ -170,7 +221,7 @@ export class ProduceSocket implements ShardSocket, ProduceOwner {
   }
 
   /** Draining has no deadline: main might refuse the repeat of a batch that is then stored after all. */
-  private drain(exit: ProduceSocketExit): false {
+  drain(exit: ProduceSocketExit): false {
     if (this.phase !== 'serving') return false
     this.phase = 'draining'
     this.exit = exit

@@ -1,6 +1,6 @@
 /**
  * One socket's place at the thread's gate.
- * Runs on: shard worker. Touches: the gate.
+ * Runs on: shard and network workers. Touches: the gate.
  */
 import type { Account } from '#core/frontend/fair/account.js'
 import type { StepKind, ThreadGate } from '#core/frontend/fair/thread-gate.js'

@@ -1,6 +1,6 @@
 /**
  * Opens a produce socket: TLS if the listener has it, and then an HTTP upgrade that carries the secret.
- * Runs on: shard worker. Touches: the socket.
+ * Runs on: shard and network workers. Touches: the socket.
  */
 import { createRequire } from 'node:module'
 import type { Socket } from 'node:net'
