@@ -391,10 +391,13 @@ export class PartitionProducer {
    */
   disconnected(error: StreamBusError): void {
     if (this.inFlightCount > 0) this.isInDoubt = true
-    for (const batch of this.batches) {
-      this.doubt(batch)
-      batch.state = 'queued'
-    }
+    for (const batch of this.batches) this.doubt(batch)
+    this.requeue(error)
+  }
+
+  /** The same, if none of them is stored. */
+  requeue(error: StreamBusError): void {
+    for (const batch of this.batches) batch.state = 'queued'
     this.inFlightCount = 0
     this.retryAtMs = 0
     this.refusalCount = 0

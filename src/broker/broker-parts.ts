@@ -26,7 +26,7 @@ import { startFilterWorker } from './threads/filter-worker.js'
 import { purgeAfterMs, DeletedTopicPurger } from './jobs/deleted-topic-purger.js'
 import type { ArchiveProxy } from './threads/archive-proxy.js'
 import { KeysProxy } from './threads/keys-proxy.js'
-import { NetworkThreads } from './threads/network-threads.js'
+import { NetworkThreads, type StartFrontEnd } from './threads/network-threads.js'
 import type { FrontEndHost, FrontEndProxy } from './threads/front-end-proxy.js'
 import type { LeaderJobs } from './jobs/leader-jobs.js'
 import type { LiveConfig } from './config/live-config.js'
@@ -306,8 +306,9 @@ export class BrokerParts {
   /** On a small machine, main is the one network thread. */
   private networkThreads(): NetworkThreads | undefined {
     const count = networkThreadsOf(this.config)
-    const warn = (message: string): void => this.around.log.warn(message)
-    return count > 1 ? new NetworkThreads(count, (create) => this.startFrontEnd(create), warn) : undefined
+    if (count === 1) return undefined
+    const start: StartFrontEnd = async (create) => (this.closing === undefined ? this.startFrontEnd(create) : undefined)
+    return new NetworkThreads(count, start, (message) => this.around.log.warn(message))
   }
 
   private securedWith(gateway: Gateway): SecurityListener {

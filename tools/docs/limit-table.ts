@@ -850,6 +850,12 @@ test: 'unit/http/http-api.test.ts > frees the seat',
       test: 'slow/live-config.test.ts > async maxSubscriptionsPerConnection()',
     },
     {
+      what: 'Subscriptions on one data socket',
+      setting: 'maxSubscriptionsPerConnection',
+      effect: 'The broker closes the socket, and the client subscribes again on its connection.',
+      test: 'slow/produce-sockets/data-terms.test.ts > more subscriptions than a connection may have',
+    },
+    {
       what: 'Subscriptions of all connections',
       setting: 'maxSubscriptions',
       effect: 'The broker refuses the subscription with `THROTTLING_QUOTA_EXCEEDED`. One principal may have half.',

@@ -17,7 +17,7 @@ const doubtfulErrors: readonly ErrorName[] = [
 ]
 
 /** Whether the attempt that got this answer may have been stored. */
-export function leavesDoubt({ name }: StreamBusError): boolean {
+export function leavesDoubt({ name }: Pick<StreamBusError, 'name'>): boolean {
   return doubtfulErrors.includes(name)
 }
 

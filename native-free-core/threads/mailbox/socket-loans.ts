@@ -51,6 +51,8 @@ export interface SocketLoan {
 export interface ProduceSocketTerms extends Pick<SocketLoan, 'payer' | 'limits' | 'board'> {
   readonly secret: string
   readonly partitionIds: ReadonlySet<number>
+  /** Whether the client knows the Failure that says that no unanswered batch is stored. */
+  readonly hearsFarewell: boolean
   /** Only data sockets use these two. */
   readonly readPartitionIds: ReadonlySet<number>
   readonly principal: string

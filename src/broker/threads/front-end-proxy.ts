@@ -78,6 +78,7 @@ export abstract class FrontEndProxy<Listening = unknown> {
   private stopChecks: (() => void) | undefined
   /** Counts checks rather than time, so that a paused process doesn't look like a stuck thread. */
   private silentChecks = 0
+  private isAbandoned = false
   private sentView = ''
   private readonly searches = new Map<number, (found: ConnectionsFound | undefined) => void>()
   private lastSearchId = 0
@@ -120,7 +121,7 @@ export abstract class FrontEndProxy<Listening = unknown> {
     control?.leaders.onChange(() => this.sendView(control))
     await this.spawn()
     gateway.services.connections.workers.push((search) => this.findConnections(search))
-    this.stopChecks = every(1000, () => this.check())
+    if (!this.isAbandoned) this.stopChecks = every(1000, () => this.check())
   }
 
   /** Drops the message while no thread runs. The next thread starts with the current state. */
@@ -156,6 +157,7 @@ export abstract class FrontEndProxy<Listening = unknown> {
 
   /** Stops replacing the thread. */
   abandon(): void {
+    this.isAbandoned = true
     this.stopChecks?.()
   }
 

@@ -12,7 +12,8 @@ import { type FrontEndHost, FrontEndProxy } from './front-end-proxy.js'
 import type { FrontEndRings } from './front-end-workers.js'
 
 type OnReport = (report: CarriedReport) => void
-type StartFrontEnd = (create: (host: FrontEndHost) => NetworkProxy) => Promise<NetworkProxy>
+/** Starts nothing while the broker stops. */
+export type StartFrontEnd = (create: (host: FrontEndHost) => NetworkProxy) => Promise<NetworkProxy | undefined>
 
 class NetworkProxy extends FrontEndProxy {
   private readonly open = new Map<number, { onReport: OnReport; resolve(exit: ProduceSocketExit): void }>()

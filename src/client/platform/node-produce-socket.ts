@@ -38,6 +38,8 @@ export class ProduceSocket implements BatchSocket {
   private onEnd: (() => void) | undefined
   private inFlightBytes = 0
   private lastId = 0
+  /** Whether the broker has said that no unanswered batch is stored. */
+  private isCertain = false
 
   constructor(socket: Socket, limits: Limits, spareWriters: FrameWriter[], onEnd: () => void) {
     this.socket = socket
@@ -98,6 +100,8 @@ export class ProduceSocket implements BatchSocket {
   }
 
   protected take({ api, flags, correlationId }: MessageHeader, body: ByteReader): void {
+    this.isCertain = api === Api.Failure
+    if (this.isCertain) return this.close()
     const { baseOffset } = readProduceResponse(body)
     const sent = api === Api.Produce && flags === MessageFlag.response && this.unanswered.take(correlationId)
     if (!sent) return this.close()
@@ -117,7 +121,8 @@ export class ProduceSocket implements BatchSocket {
     const ended = new StreamBusError('NETWORK_EXCEPTION', 'a produce socket ended before the answer')
     for (const sent of unanswered) {
       if (!isCurrent(sent)) continue
-      if (error === undefined) sent.slot.producer.disconnected(ended)
+      if (this.isCertain) sent.slot.producer.requeue(ended)
+      else if (error === undefined) sent.slot.producer.disconnected(ended)
       else sent.sender.refused(sent.slot, sent.batch, error.retriable ? error : ended)
     }
     for (const { slot, sender } of unanswered) this.heldUp.set(slot, sender)

@@ -2,6 +2,7 @@
  * Through a data socket, a client writes and reads what it would through its connection, however the socket ends.
  * Runs on: the test process, and a broker process for the power cut.
  */
+import { once } from 'node:events'
 import { writeFileSync } from 'node:fs'
 import { get } from 'node:https'
 import { text } from 'node:stream/consumers'
@@ -123,6 +124,29 @@ describe('a client with a data socket', () => {
     expect(await busy.verify(client)).to.equal(0)
   })
 
+  it('leaves no thread running if the broker stops while one starts', async () => {
+    const timers = () => process.getActiveResourcesInfo().filter((name) => name === 'Timeout').length
+    const [timerCount, ended] = [timers(), []]
+    let closing
+    const startWorker = (name, options) => {
+      const worker = workersIn(findWorkers())(name, options)
+      if (name !== 'network') return worker
+      ended.push(once(worker, 'exit'))
+      closing ??= Promise.resolve().then(() => broker.close())
+      return worker
+    }
+    const { broker, logs } = await start({ testHooks: { startWorker } })
+    const client = await open(broker.url)
+    await client.admin().createTopic({ name: 'busy', partitions: 1 })
+    const busy = new BusyProducer(client, 'busy', 1, { compression: 'lz4', deliveryTimeoutMs: 1000 })
+    await until('the broker stops', () => closing !== undefined)
+    await Promise.all([closing, busy.stop(), ...ended])
+    await client.close()
+    // Mocha adds one for the test.
+    await until('no timer is left', () => timers() <= timerCount + 1, 5000)
+    expect([ended.length, ...logs.filter((line) => line.includes('network thread'))]).to.deep.equal([1])
+  })
+
   it(
     'seeks and pauses while its subscriptions move',
     seeded(async (random) => {
@@ -184,6 +208,7 @@ describe('a client with a data socket', () => {
       await client.admin().alterTopicConfig('busy', { [name]: value })
       const error = await busy.producer.send({ topic: 'busy', value: 'x'.repeat(5000) }).catch((thrown) => thrown)
       expect(error.name).to.equal('INVALID_RECORD')
+      expect(error).not.to.have.property('mayBeStored')
       expect(await busy.verify(client)).to.equal(0)
     })
   }

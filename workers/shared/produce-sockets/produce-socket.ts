@@ -8,6 +8,8 @@
 import { Socket } from 'node:net'
 import { borrowedInFlightBytes } from '#core/base/config/buffer-sizes.js'
 import { assert } from '#core/base/errors/assert.js'
+import { errorNameOf, errorTable } from '#core/base/errors/error-table.js'
+import { leavesDoubt } from '#core/base/errors/may-be-stored.js'
 import { readIntoSharedBuffer } from '#core/frontend/connections/socket-reads.js'
 import type { Account } from '#core/frontend/fair/account.js'
 import { receiveMsPerByte, type ThreadGate } from '#core/frontend/fair/thread-gate.js'
@@ -18,6 +20,7 @@ import {
   type ProduceOwner,
   recordsIn,
 } from '#core/frontend/shards/produce-target.js'
+import { errorCodeIn } from '#core/storage/log/batch-refusal.js'
 import {
   LoanBoard,
   LoanState,
@@ -26,7 +29,7 @@ import {
   type ProduceSocketExit,
   type ProduceSocketStart,
 } from '#core/threads/mailbox/socket-loans.js'
-import { Api } from '#core/wire/protocol/codecs.generated.js'
+import { Api, writeFailurePush } from '#core/wire/protocol/codecs.generated.js'
 import { type FrameWriter, MessageFlag } from '#core/wire/protocol/frame.js'
 import { openingMs, suitsProduceSocket } from '#core/wire/protocol/produce-socket.js'
 import { SocketWriter } from '#core/wire/protocol/socket-writer.js'
@@ -54,6 +57,7 @@ export interface SocketHost {
 
 const produceKind = kindOf(Api.Produce)
 const closingMs = 1000
+const farewell = { code: errorTable.NETWORK_EXCEPTION.code, message: 'no unanswered batch is stored' }
 const spareWriters: FrameWriter[] = []
 
 export class ProduceSocket implements ProduceOwner {
@@ -73,6 +77,8 @@ export class ProduceSocket implements ProduceOwner {
   private inFlightCount = 0
   private inFlightBytes = 0
   private isFlushDue = false
+  /** Whether a batch without an answer may be stored after all. */
+  private hasDoubt = false
 
   constructor(host: SocketHost, id: number, start: ProduceSocketStart, suits = suitsProduceSocket) {
     this.host = host
@@ -195,7 +201,10 @@ export class ProduceSocket implements ProduceOwner {
       body.i64(logStartOffset)
       out.end()
       host.nativeMetrics.answered(produceKind, performance.now() - startedMs, false)
-    } else this.drain('refused')
+    } else {
+      this.hasDoubt ||= leavesDoubt({ name: errorNameOf(errorCodeIn(code)) })
+      this.drain('refused')
+    }
     this.flushLater()
   }
 
@@ -232,6 +241,11 @@ export class ProduceSocket implements ProduceOwner {
   private finish(): void {
     this.phase = 'closing'
     this.deadlineMs = performance.now() + closingMs
+    if (this.start.hearsFarewell && !this.hasDoubt) {
+      writeFailurePush(this.out.begin(Api.Failure, 0, 0), farewell)
+      this.out.end()
+      this.out.flush()
+    }
     this.socket.end()
   }
 

@@ -49,6 +49,7 @@ export class Grant {
       secret: randomBytes(24).toString('hex'),
       partitionIds: new Set(writes.flat()),
       readPartitionIds: new Set(reads.flat()),
+      hearsFarewell: session.mayOpenDataSocket,
       principal: session.principal.name,
       payer: session.account.tag,
       limits: limitsOf(services.context.config),
