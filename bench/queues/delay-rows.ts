@@ -102,12 +102,17 @@ async function stayIdle({ client, server }: OurSystem, count: number): Promise<F
     working.push(queue.work({ endOnSignal: false }, () => started.add(index)))
   }
   await untilTrue(() => started.size === count, 100)
-  await pause(5000)
-  const [startMs, cpuSeconds] = [performance.now(), server.cpuSeconds()]
-  await pause(10_000)
-  const cpuPercent = (100_000 * (server.cpuSeconds() - cpuSeconds)) / (performance.now() - startMs)
+  const percentAfter = async (restMs: number, durationMs: number): Promise<number> => {
+    await pause(restMs)
+    const [startMs, cpuSeconds] = [performance.now(), server.cpuSeconds()]
+    await pause(durationMs)
+    return (100_000 * (server.cpuSeconds() - cpuSeconds)) / (performance.now() - startMs)
+  }
+  // At first, the broker still settles the jobs' records, and V8 shrinks each thread's heap.
+  const cpuPercent = await percentAfter(5000, 10_000)
+  const laterPercent = await percentAfter(45_000, 30_000)
   await Promise.all([...queues.map((queue) => queue.close()), ...working])
-  return { cpuPercent }
+  return { cpuPercent, laterPercent }
 }
 
 function onNewBroker(measure: (system: OurSystem) => Promise<Figures>): Row<Places>['measure'] {
@@ -140,7 +145,10 @@ export const waitingPart = definePart({
       id: 'idle',
       title: '1,000 idle queues, each with a worker',
       subjects: ['streambus'],
-      figures: { cpuPercent: { title: "the broker's CPU, % of a core" } },
+      figures: {
+        cpuPercent: { title: "the broker's CPU, % of a core" },
+        laterPercent: { title: '... after a minute' },
+      },
       aims: [{ figure: 'cpuPercent', atMost: 3 }],
       roundsOf: () => 1,
       measure: onNewBroker((system) => stayIdle(system, 1000)),

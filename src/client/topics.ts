@@ -47,6 +47,8 @@ export interface TopicWatcher {
 
 /** The pause between two rounds of polling for the watchers. */
 const watchIntervalMs = 10_000
+/** They share a frame, so the broker wakes once for them. Thousands at once would hold it up. */
+const watchedAtOnce = 50
 const maxAgeMs = 5000
 
 export class Topics {
@@ -100,15 +102,17 @@ export class Topics {
     if (nowMs >= this.watchAtMs) void this.askForWatchers()
   }
 
-  /**
-   * Polls one topic at a time, so that thousands of them don't hold up the broker. Errors are left for reads and writes
-   * to report.
-   */
+  /** Errors are left for reads and writes to report. */
   private async askForWatchers(): Promise<void> {
     this.watchAtMs = Number.POSITIVE_INFINITY
+    const asked: Promise<void>[] = []
     for (const watcher of this.watchers) {
-      for (const name of watcher.topicNames()) await this.get(name).then(watcher.topicFound, () => {})
+      for (const name of watcher.topicNames()) {
+        if (asked.push(this.get(name).then(watcher.topicFound, () => {})) === watchedAtOnce)
+          await Promise.all(asked.splice(0))
+      }
     }
+    await Promise.all(asked)
     this.watchAtMs = Date.now() + watchIntervalMs
   }
 

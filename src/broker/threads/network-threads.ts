@@ -4,6 +4,7 @@
  */
 import { closeSync } from 'node:fs'
 import { readBlockCount } from '#core/base/config/broker-config.js'
+import { ownRingBytes } from '#core/base/config/buffer-sizes.js'
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { CarriedReport } from '#core/frontend/workers/front-end-messages.js'
@@ -24,8 +25,9 @@ class NetworkProxy extends FrontEndProxy {
   }
 
   protected rings(): FrontEndRings {
-    const { requestRingBytes: requestBytes, replyRingBytes: replyBytes } = this.host.broker.config
-    return { requestBytes, replyBytes, readBlockCount, writesBatches: true }
+    const { requestRingBytes, replyRingBytes: replyBytes } = this.host.broker.config
+    // A ring's pages all become resident, and each thread has one to every shard.
+    return { requestBytes: Math.min(requestRingBytes, ownRingBytes), replyBytes, readBlockCount, writesBatches: true }
   }
 
   async serve({ descriptor, ...start }: ProduceSocketStart, onReport: OnReport): Promise<ProduceSocketExit> {
