@@ -93,8 +93,8 @@ const errorsNeverInPages = [
 ].join('|')
 
 /**
- * Pages don't load what each error means, because a broker always sends a message of its own, nor its HTTP status, nor
- * the errors that only the start of a broker reports. Together they are a twentieth of the bundle.
+ * Clients don't load what each error means, because a broker always sends a message of its own, nor its HTTP status.
+ * Pages also lack the errors that only the start of a broker reports. Together they are a twentieth of the bundle.
  */
 const errorTableWithout = (errors, remedies) => ({
   name: 'small-error-table',
@@ -362,7 +362,13 @@ const clientBundles = {
   node: {
     entryPoints: { 'client/index': 'src/client/index.ts' },
     packages: 'external',
-    plugins: [inlinedTables, withoutPagesThread, eagerParts(Object.keys(laterParts), (source) => source), ownWs],
+    plugins: [
+      errorTableWithout('', ''),
+      inlinedTables,
+      withoutPagesThread,
+      eagerParts(Object.keys(laterParts), (source) => source),
+      ownWs,
+    ],
     minifySyntax: true,
   },
   ws: {

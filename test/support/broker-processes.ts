@@ -18,6 +18,7 @@ const fileAt = (path: string): string => fileURLToPath(new URL(path, import.meta
 export const shippedProgram = fileAt('../../../bin/streambus.js')
 export const cachedProgram = fileAt('./cli-main.js')
 const sideFileOf = ({ dataFolder }: LocalBroker): string => `${dataFolder}.side`
+const networkThreads = process.env['STREAMBUS_TEST_NETWORK_THREADS']
 let logs: TemporaryFolder | undefined
 
 export interface Launch extends Omit<BrokerOverrides, 'args'> {
@@ -37,6 +38,7 @@ export function setLaunch(broker: LocalBroker, launch: Launch): void {
   // The name of the side file depends on the data folder, which the launch may move.
   broker.overrides = launch
   const env = {
+    ...(networkThreads && { STREAMBUS_NETWORK_THREADS: networkThreads }),
     ...(clockFile && { STREAMBUS_TEST_CLOCK: clockFile }),
     ...(powerCuts && { STREAMBUS_TEST_SIDE_FILE: sideFileOf(broker) }),
     ...(powerCuts === 'canary' && { STREAMBUS_TEST_NO_DSYNC: '1' }),

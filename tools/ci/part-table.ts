@@ -111,6 +111,7 @@ export const parts: Readonly<Record<string, Part>> = {
     shared: [
       'npm run chaos -- kill --rounds 6',
       'npm run chaos -- power --rounds 6',
+      'STREAMBUS_TEST_NETWORK_THREADS=4 npm run chaos -- power --rounds 3',
       'npm run chaos -- power --rounds 3 --partitions 1 --life-ms 700',
       'npm run chaos -- connections --idle 500 --storm 300 --slow-readers 5 --flood-seconds 2',
       'npm run chaos -- topics --topics 100',

@@ -150,7 +150,8 @@ export class DataSocket extends ProduceSocket implements Subscriber, Coordinator
     const { sentRecords } = this.traffic
     this.traffic.sentRecords = 0
     this.reportTimer = undefined
-    this.thread.main.send({ kind: 'carried', id: this.id, nowMs: performance.now(), subscriptions, sentRecords })
+    const figures = { nowMs: performance.now(), sentRecords, unsentBytes: this.socket.writableLength }
+    this.thread.main.send({ kind: 'carried', id: this.id, subscriptions, ...figures })
   }
 
   override close(): void {

@@ -33,6 +33,8 @@ export interface ListedConnection {
   readonly unsentBytes: number
   /** The socket takes no more until the client has read some. */
   readonly isFull: boolean
+  /** What waits in its data socket, while that is full. */
+  readonly stuckBytes?: number | undefined
   /** Whether requests are waiting for the broker to get to them. */
   readonly hasWaitingRequests: boolean
   readonly isAboveQuota?: boolean
@@ -126,14 +128,14 @@ export function stateOf(
 }
 
 function reasonOf(
-  { isFull, unsentBytes, hasWaitingRequests, isAboveQuota, subscriptions }: ListedConnection,
+  { isFull, stuckBytes, unsentBytes, hasWaitingRequests, isAboveQuota, subscriptions }: ListedConnection,
   noCreditMs: number,
   noCreditCount: number,
   lateMs: number,
   lag: MemberLag | undefined,
 ): Pick<ConnectionState, 'state' | 'why'> {
-  if (isFull) {
-    const what = unsentBytes < 0 ? 'Its socket is full' : `${sizeText(unsentBytes)} wait in its socket`
+  if (isFull || stuckBytes !== undefined) {
+    const what = unsentBytes < 0 ? 'Its socket is full' : `${sizeText(stuckBytes ?? unsentBytes)} wait in its socket`
     const why = `${what}: the network is slow, or the client doesn't read`
     return { state: 'network', why }
   }

@@ -86,6 +86,7 @@ export interface CarriedReport {
   /** The sender's clock, which the subscriptions' times are by. */
   readonly nowMs: number
   readonly subscriptions: readonly Omit<SeenSubscription, 'isAutomatic'>[]
+  readonly unsentBytes: number
   /** Since the last report. */
   readonly sentRecords: number
 }
@@ -123,6 +124,8 @@ export type FromFrontEnd<Listening = unknown> =
   /** Once a second, with the console's figures since the last one. */
   | {
       readonly kind: 'alive'
+      /** The share of that second in which the thread was busy. */
+      readonly utilisation: number
       readonly usage: UsageReport
       readonly reads: ReadonlyMap<number, ReadCount>
       readonly refusedWrites: ReadonlyMap<ErrorName, number>

@@ -55,6 +55,7 @@ const clusterCodes: readonly number[] = [errorTable.NOT_LEADER_OR_FOLLOWER.code,
 export class BinarySession extends Session {
   readonly isJson = false
   isGreeted = false
+  stuckBytes: number | undefined
   private knowsClusters = false
   private readsRefusals = false
   private readsReasons = false

@@ -108,6 +108,7 @@ const gonePollMs = 10
 
 export class Gateway {
   readonly metrics: FrontEndMetrics
+  readonly gauges: MainGauges
   readonly health: Health
   /** Also used by the broker's jobs, and for calls from front ends in workers. */
   readonly services: FrontEndServices
@@ -126,7 +127,6 @@ export class Gateway {
   private readonly authenticator: Authenticator
   private readonly oidc: LazyOidc
   private readonly connections: Connections<Session>
-  private readonly gauges: MainGauges
   private readonly observer: Observer
   private sweep: NodeJS.Timeout | undefined
   private isStopping = false

@@ -31,6 +31,7 @@ export class MainGauges {
     for (const { duration } of list.getEntries()) this.writer.observe(this.pauseAt, duration / 1000)
   })
   private readonly heap = new HeapAllocationTracker(getHeapStatistics().used_heap_size)
+  private readonly networkThreads = new Map<object, number>()
   private nextHeapLookMs = 0
   private readonly pauseAt: number
   private readonly allocatedAt: number
@@ -45,6 +46,11 @@ export class MainGauges {
     this.writer = writer
     this.pauseAt = writer.index('streambus_gc_pause_seconds')
     this.allocatedAt = writer.index('streambus_heap_allocated_bytes_total')
+  }
+
+  noteNetworkThread(thread: object, utilisation: number): void {
+    const busiest = Math.max(...this.networkThreads.set(thread, utilisation).values())
+    this.writer.set(this.writer.index('streambus_network_thread_utilisation_ratio'), busiest)
   }
 
   start(): void {

@@ -260,6 +260,7 @@ export abstract class FrontEndProxy<Listening = unknown> {
         return this.onSocketNews?.(message)
       case 'alive':
         gateway.services.usageBoard.add(message.usage)
+        gateway.gauges.noteNetworkThread(this, message.utilisation)
         this.silentChecks = 0
         for (const [id, { records, bytes }] of message.reads) gateway.metrics.reads.add(id, records, bytes)
         gateway.metrics.writes.merge(message.writes)

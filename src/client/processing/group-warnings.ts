@@ -12,7 +12,7 @@ export function fencedWarning(group: string, cause: StreamBusError): StreamBusEr
   const message = `group "${group}" went on without this consumer: ${cause.message}`
   const remedy =
     'It joins again when the records in progress are finished; restart the program if it hangs. Those records come ' +
-    'again. If a record needs longer than progressTimeoutMs, raise that.'
+    'again. If a record needs longer than progressTimeoutMs, raise that. Otherwise the process was paused or cut off.'
   return new StreamBusError(cause.name, message, { cause, remedy })
 }
 

@@ -7,6 +7,7 @@ import { writeFileSync } from 'node:fs'
 import { get } from 'node:https'
 import { text } from 'node:stream/consumers'
 import { expect } from 'chai'
+import { stateOf } from '#core/frontend/figures/connection-state.js'
 import { workersIn } from '#src/broker/test-hooks.js'
 import { findWorkers } from '#src/broker/worker-files.js'
 import { connect } from '#src/client/index.js'
@@ -40,10 +41,10 @@ describe('a client with a data socket', () => {
     cleanUps.push(() => client.close())
     return client
   }
-  const keepBusy = async (writer, readerClient = writer) => {
+  const keepBusy = async (writer, readerClient = writer, readerOptions = {}) => {
     await writer.admin().createTopic({ name: 'busy', partitions: 2 })
     const busy = new BusyProducer(writer, 'busy', 2, { compression: 'lz4' })
-    const reader = new BusyReader(readerClient, 'busy')
+    const reader = new BusyReader(readerClient, 'busy', readerOptions)
     cleanUps.push(() => Promise.all([busy.stop(), reader.stop()]))
     return { busy, reader }
   }
@@ -75,8 +76,9 @@ describe('a client with a data socket', () => {
     await reader.verify(busy)
     expect([await metric('data_sockets'), await metric('subscriptions')]).to.deep.equal([1, 2])
     const [session] = broker.parts.gateway.connections.all
-    const shown = () => Array.from(session.subscriptions.values(), ({ nextOffset }) => nextOffset).sort()
-    await until('main has the offsets', () => shown().join() === reader.nextOffsets.toSorted().join())
+    const shown = () => session.subscriptions.values().reduce((sum, { nextOffset }) => sum + nextOffset, 0)
+    await until('main has the offsets', () => shown() === reader.count)
+    await until('the load shows', async () => (await metric('network_thread_utilisation_ratio')) > 0)
     await until('main has counted the writes', () => session.traffic.writtenRecords === reader.count)
     expect(session.traffic.sentRecords).to.be.at.least(reader.count)
     await reader.stop()
@@ -105,6 +107,21 @@ describe('a client with a data socket', () => {
       await reader.verify(busy)
     })
   }
+
+  it('is listed as not reading while its socket is full', async () => {
+    const { broker } = await start({ maxSendBufferBytes: 65_536 })
+    const client = await open(broker.url)
+    const { busy, reader } = await keepBusy(await open(broker.url), client, { creditBytes: 64 << 20 })
+    await isCarried(reader, client)
+    const { socket } = client.connection.produceSockets.data.socket
+    const session = [...broker.parts.gateway.connections.all].find(({ subscriptions }) => subscriptions.size > 0)
+    const state = () => stateOf(session, { highWatermarkOf: () => 1e9, rateOf: () => 1 }, performance.now()).state
+    socket.pause()
+    await until('it is listed so', () => state() === 'network')
+    socket.resume()
+    await reader.verify(busy)
+    await until('that has passed', () => state() !== 'network')
+  })
 
   it('continues when the network thread crashes', async () => {
     const workers = []
@@ -140,7 +157,9 @@ describe('a client with a data socket', () => {
     await client.admin().createTopic({ name: 'busy', partitions: 1 })
     const busy = new BusyProducer(client, 'busy', 1, { compression: 'lz4', deliveryTimeoutMs: 1000 })
     await until('the broker stops', () => closing !== undefined)
-    await Promise.all([closing, busy.stop(), ...ended])
+    await closing
+    await busy.stop()
+    for (const exit of ended) await exit
     await client.close()
     // Mocha adds one for the test.
     await until('no timer is left', () => timers() <= timerCount + 1, 5000)

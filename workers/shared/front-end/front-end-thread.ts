@@ -87,6 +87,7 @@ export abstract class FrontEndThread<
   private readonly oidc: LazyOidc
   private readonly meters: MeterReader
   private bugCount = 0
+  private loopTimes = performance.eventLoopUtilization()
   private readonly traffic: TrafficAudit
 
   constructor(settings: FrontEndSettings, { name, main, cluster, metrics, limits }: FrontEndParts<Cluster, Metrics>) {
@@ -286,8 +287,11 @@ export abstract class FrontEndThread<
     const { reads, writes, refusedWrites } = this.metrics
     if (this.hasLogins) this.oidc.tick()
     this.review()
+    const before = this.loopTimes
+    this.loopTimes = performance.eventLoopUtilization()
     this.main.send({
       kind: 'alive',
+      utilisation: performance.eventLoopUtilization(this.loopTimes, before).utilization,
       usage: this.meters.take(),
       reads: reads.take(),
       writes: writes.take(),

@@ -6,6 +6,7 @@ import { randomBytes } from 'node:crypto'
 import { isDeepStrictEqual } from 'node:util'
 import type { BrokerConfig } from '#core/base/config/broker-config.js'
 import type { TopicImage } from '#core/cluster/metadata/metadata-image.js'
+import type { CarriedReport } from '#core/frontend/workers/front-end-messages.js'
 import {
   LoanBoard,
   type LoanLimits,
@@ -25,7 +26,7 @@ const usefulWithinMs = 10_000
 export class Grant {
   readonly scope: Scope
   readonly terms: ProduceSocketTerms
-  readonly carried: CarriedSubscriptions
+  private readonly carried: CarriedSubscriptions
   readonly offeredMs = performance.now()
   /** Undefined once the socket has arrived. */
   tag: string | undefined
@@ -69,7 +70,22 @@ export class Grant {
     // A copy that has fallen out of sync reports no error.
     for (const { partitionId } of this.carried.all) if (!scope.readsHere(partitionId)) return 'admission'
     if (!isDeepStrictEqual([terms.payer, terms.limits], [session.account.tag, limitsOf(config)])) return 'changed'
-    return performance.now() - this.usefulMs > usefulWithinMs ? 'idle' : undefined
+    // A frozen client keeps its subscriptions until its connection times out, so that the console can show the cause.
+    const isFrozen = session.stuckBytes !== undefined && performance.now() - session.lastReceivedMs > usefulWithinMs
+    return performance.now() - this.usefulMs > usefulWithinMs && !isFrozen ? 'idle' : undefined
+  }
+
+  mirror(report: CarriedReport): void {
+    const { session, services } = this.scope
+    const { unsentBytes } = report
+    session.stuckBytes = unsentBytes >= services.context.config.maxSendBufferBytes ? unsentBytes : undefined
+    this.carried.mirror(report)
+  }
+
+  /** Call it when the socket has closed. */
+  end(): void {
+    if (this.scope.to === 'network') this.scope.session.stuckBytes = undefined
+    this.carried.keepOnly(new Set())
   }
 
   /** The other thread starts no batch and no delivery after this call. */

@@ -201,7 +201,7 @@ export class ProduceSockets {
     grant.tag = undefined
     writer.add(gaugeAt, 1)
     const exit = await (to === 'network'
-      ? this.threads.network!.pass(start, (report) => grant.carried.mirror(report))
+      ? this.threads.network!.pass(start, (report) => grant.mirror(report))
       : this.threads.toShard!(to, start))
     writer.add(gaugeAt, -1)
     this.ended(grant, exit === 'closed' ? (grant.exit ?? exit) : exit)
@@ -212,7 +212,7 @@ export class ProduceSockets {
     const { session, to } = grant.scope
     const place = this.placeOf(session, to)
     grant.count(nowMs, this.contentions)
-    grant.carried.keepOnly(new Set())
+    grant.end()
     this.grants.delete(grant)
     this.counts.set(to, this.counts.get(to)! - 1)
     this.countExit(exit)
