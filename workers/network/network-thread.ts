@@ -16,6 +16,9 @@ import type { MainPort } from '../shared/front-end/main-port.js'
 import type { SocketHost } from '../shared/produce-sockets/produce-socket.js'
 import { DataSocket } from './data-socket.js'
 
+/** The client repeats a larger batch on main, so that tiny batches can't make every thread take much memory. */
+const maxUnpackedBytes = 8 << 20
+
 export class NetworkThread extends FrontEndThread<never> implements SocketHost {
   readonly turns = this.router.turns
   readonly nativeMetrics = this.metrics
@@ -35,6 +38,7 @@ export class NetworkThread extends FrontEndThread<never> implements SocketHost {
       // The sockets limit `inFlightBytes` instead, so no batch is refused for lack of room.
       limits: { maxInFlightBytes: Number.POSITIVE_INFINITY, maxFetchWaitMs: settings.config.maxFetchWaitMs },
     })
+    this.services.packed.maxUnpackedBytes = maxUnpackedBytes
   }
 
   protected override adopt({ id, start, socket: passed }: Extract<ToFrontEnd, { kind: 'dataSocket' }>): void {

@@ -118,6 +118,8 @@ export class PackedBatches {
   /** If set, sampled records are noted while their batch is unpacked. */
   tracer: StoreTracer | undefined
   schemas: SchemaChecks | undefined
+  /** A batch that may unpack to more is refused. */
+  maxUnpackedBytes = defaultMaxDecompressedBytes
   /** The shard sees only the first and the latest timestamp of a compressed batch, so they are checked here. */
   times: Times | undefined
   /** Set if the broker applies compression.type. */
@@ -350,7 +352,7 @@ export class PackedBatches {
     const packed = batch.bytes.subarray(batchHeaderBytes, batch.sizeBytes)
     const sizeBytes = unpackedBytesOf(batch.codec, packed)
     if (sizeBytes < 0) return 'packed'
-    if (sizeBytes > defaultMaxDecompressedBytes) return 'packedSize'
+    if (sizeBytes > this.maxUnpackedBytes) return 'packedSize'
     if (sizeBytes < batch.recordCount * minRecordBytes) return 'packedCount'
     const unpack = this.codecs.unpackerOf(batch.codec)
     if (unpack === undefined) return 'ok'

@@ -212,6 +212,17 @@ describe('a client with a data socket', () => {
     expect(await fixture.metric(exits('refused'))).to.equal(0)
   })
 
+  it('stores a batch that unpacks to much through its connection', async () => {
+    const fixture = await start()
+    const client = await open(fixture.broker.url)
+    const { busy, reader } = await keepBusy(client)
+    await until('batches take the socket', async () => (await fixture.metric(socketBatches)) > 5)
+    await reader.verify(busy)
+    const { offset } = await busy.producer.send({ topic: 'busy', partition: 0, value: Buffer.alloc(12 << 20) })
+    expect(offset).to.equal(busy.acknowledged[0].length)
+    await until('the socket has refused it', async () => (await fixture.metric(exits('refused'))) === 1, 5000)
+  })
+
   const rules = [
     ['cleanup.policy', 'compact'],
     ['schema.validation', 'id'],
