@@ -37,7 +37,7 @@ export function headlines(resultsOf: ResultsOf): string {
   const head = ['', 'StreamBus', single.subjects['kafka']!, 'StreamBus ÷ Kafka']
   const source = `StreamBus ${single.release} on ${single.machine}`
   const notes = [
-    `Medians of ${minRounds} rounds or more from \`npm run bench -- all\`: ${source}.`,
+    `Medians of ${minRounds} rounds or more from \`npm run bench\`: ${source}.`,
     'The last column is the median ratio within a round, with the lowest and the highest.',
     'If that range includes 1, there is no clear winner.',
     lines.flat().some((cell) => cell.endsWith(coldMark))

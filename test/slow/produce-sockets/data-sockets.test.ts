@@ -143,8 +143,9 @@ describe('a client with a data socket', () => {
 
   it('leaves no thread running if the broker stops while one starts', async () => {
     const timers = () => process.getActiveResourcesInfo().filter((name) => name === 'Timeout').length
-    const [timerCount, ended] = [timers(), []]
-    let closing
+    const timerCount = timers()
+    const ended: Promise<unknown>[] = []
+    let closing: Promise<void> | undefined
     const startWorker = (name, options) => {
       const worker = workersIn(findWorkers())(name, options)
       if (name !== 'network') return worker
@@ -159,7 +160,7 @@ describe('a client with a data socket', () => {
     await until('the broker stops', () => closing !== undefined)
     await closing
     await busy.stop()
-    for (const exit of ended) await exit
+    await Promise.all(ended)
     await client.close()
     // Mocha adds one for the test.
     await until('no timer is left', () => timers() <= timerCount + 1, 5000)
