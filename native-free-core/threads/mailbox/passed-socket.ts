@@ -1,6 +1,6 @@
 /**
  * The one way in which a socket gets to another thread: a message carries a duplicate of its descriptor. Node.js closes
- * the descriptor of every socket that it has, and can transfer only a socket that nobody has read.
+ * the original along with its socket, and its own transfer works only before the first read.
  * Runs on: main; shard, Kafka, network and peer workers. Touches: libc, through the function that it is given.
  */
 

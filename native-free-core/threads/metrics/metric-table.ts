@@ -429,7 +429,7 @@ export const metricTable = {
   streambus_event_loop_utilisation_ratio: row('gauge', 'ratio', ['main'],
     'Share of time that the event loop was busy since the last scrape.', { labels: ['thread'] }),
   streambus_network_thread_utilisation_ratio: row('gauge', 'ratio', ['main'],
-    'Share of the last second that the busiest network thread was busy. 0 while there is none.'),
+    'Share of the last second that the busiest network thread was busy. It is 0 until one starts.'),
   streambus_gc_pause_seconds: row('histogram', 'seconds', ['main', 'shard'],
     'Duration of pauses for garbage collection.', { labels: ['thread'], buckets: pauses }),
   streambus_heap_allocated_bytes_total: row('counter', 'bytes', ['main', 'shard'],

@@ -34,7 +34,7 @@ interface Parts extends Pick<ProduceSocketHome, 'maxCreditBytes' | 'delivered' |
 export class DataSocket extends ProduceSocket {
   private readonly parts: Parts
   private readonly carried = new Map<number, Carried>()
-  /** Deliveries from a subscription's first time here could follow its second start, so there is none. */
+  /** A subscription moves here only once. After a second move, late deliveries from the first could skip records. */
   private readonly used = new WeakSet<Subscription>()
   /** When each unanswered Subscribe was sent. */
   private readonly askedMs: number[] = []
@@ -56,20 +56,20 @@ export class DataSocket extends ProduceSocket {
     this.carried.set(subscription.subscriptionId, { subscription, subscribeAgain })
     carriers.set(subscription.subscriptionId, this)
     this.askedMs.push(Date.now())
-    this.tell(Api.Subscribe, writeSubscribeRequest, subscription.request(partitionId, maxCreditBytes))
+    this.sendRequest(Api.Subscribe, writeSubscribeRequest, subscription.request(partitionId, maxCreditBytes))
   }
 
   grant(subscriptionId: number, creditBytes: number): void {
-    this.tell(Api.Credit, writeCreditRequest, { subscriptionId, creditBytes })
+    this.sendRequest(Api.Credit, writeCreditRequest, { subscriptionId, creditBytes })
   }
 
   release(subscriptionId: number): void {
     this.carried.delete(subscriptionId)
     this.parts.carriers.delete(subscriptionId)
-    this.tell(Api.Unsubscribe, writeUnsubscribeRequest, { subscriptionId })
+    this.sendRequest(Api.Unsubscribe, writeUnsubscribeRequest, { subscriptionId })
   }
 
-  private tell<Request>(
+  private sendRequest<Request>(
     api: number,
     write: (writer: FrameWriter['body'], value: Request) => void,
     value: Request,
