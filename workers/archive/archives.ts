@@ -57,8 +57,8 @@ export class Archives {
 function below(store: ObjectStore, prefix: string): ObjectStore {
   return {
     url: `${prefix} of ${store.url}`,
-    put: (key, parts) => store.put(prefix + key, parts),
-    get: (key, range) => store.get(prefix + key, range),
+    put: (key, ...rest) => store.put(prefix + key, ...rest),
+    get: (key, ...rest) => store.get(prefix + key, ...rest),
     delete: (key) => store.delete(prefix + key),
     async *list(folder) {
       for await (const key of store.list(prefix + folder)) yield key.slice(prefix.length)

@@ -46,7 +46,7 @@ export interface PieceRange {
   readonly timeMs: number
   readonly pace?: Pace | undefined
   readonly lease?: Lease
-  /** Batches that have been read already, and are the same in this view. */
+  /** Batches that have been read and checked already, and are the same in this view. */
   readonly known?: readonly Uint8Array[] | undefined
 }
 
@@ -64,7 +64,7 @@ export async function readPiece(logs: Logs, range: PieceRange): Promise<Piece> {
     let length = 0
     for (const batch of batchesIn(bytes)) {
       if (batch.baseOffset >= endOffset) break
-      if (!batchCrcMatches(bytes, batch.view, batch.position, batch.sizeBytes)) {
+      if (kept === undefined && !batchCrcMatches(bytes, batch.view, batch.position, batch.sizeBytes)) {
         throw new StreamBusError('SEGMENT_DAMAGED', `the batch at offset ${batch.baseOffset} has a wrong checksum`)
       }
       length += batch.sizeBytes

@@ -74,11 +74,16 @@ export class PartitionUpload {
     this.update({ leaderEpoch: cut.leaderEpoch })
     if (isOverdue() && this.entry.end < cut.end) return
     const largeBytes = Math.max(this.tailSpace(), leastDirectBytes)
-    const first =
-      this.entry.end < cut.end ? await this.read('raw', this.entry.end, cut.end, { maxBytes: largeBytes }) : undefined
+    const lease = new Lease()
+    const options = { maxBytes: largeBytes, lease }
+    const first = this.entry.end < cut.end ? await this.read('raw', this.entry.end, cut.end, options) : undefined
     if ((first?.sizeBytes ?? 0) >= largeBytes && cut.stable > this.entry.chunkedEnd) {
-      await this.uploadChunks(isOverdue, first!.hasTransactions ? undefined : first!.parts)
-    } else if (first !== undefined) await this.addToTail(first)
+      await this.uploadChunks(isOverdue, first!.hasTransactions ? undefined : { ...first!, lease })
+    } else if (first !== undefined) {
+      // A pack keeps its parts until it is full, and a pooled block may be far larger than its part.
+      await this.addToTail({ ...first, parts: first.parts.map((part) => part.slice()) })
+    }
+    lease.end()
     while (this.entry.end < cut.end && !isOverdue())
       await this.addToTail(await this.read('raw', this.entry.end, cut.end))
     // Only a topic that doesn't sync each write may lack its newest records in a whole point.
@@ -174,16 +179,18 @@ export class PartitionUpload {
   }
 
   /** Reads the next chunk while the last one is being stored. */
-  async uploadChunks(isOverdue: () => boolean, known?: Piece['parts']): Promise<void> {
+  async uploadChunks(isOverdue: () => boolean, first?: Piece & { readonly lease: Lease }): Promise<void> {
     const { stable } = this.partition.cut
     let storing: Promise<void> | undefined
     try {
       for (let offset = this.entry.chunkedEnd; offset < stable && (storing === undefined || !isOverdue());) {
         const lease = new Lease()
-        const piece = await this.read('committed', offset, stable, { known, lease })
+        const piece = await this.read('committed', offset, stable, { known: first?.parts, lease })
         offset = piece.facts.endOffset
+        const leases = first !== undefined && offset >= first.facts.endOffset ? [lease, first.lease] : [lease]
+        if (leases.length > 1) first = undefined
         await storing
-        storing = started(this.addChunk(piece).then(() => lease.end()))
+        storing = started(this.addChunk(piece).then(() => leases.forEach((one) => one.end())))
       }
     } finally {
       await storing

@@ -1,6 +1,6 @@
 /**
  * Functions of the C library, through the optional package koffi. No other file of a worker may load koffi.
- * Runs on: shard, sync, metadata, peer and Kafka workers. Touches: the module loader, the worker's termination lock.
+ * Runs on: any worker. Touches: the module loader, the worker's termination lock.
  *
  * koffi aborts the process if its thread is terminated while it loads or declares a function. A call of the
  * declared function survives that, so a long one never makes main wait.

@@ -38,7 +38,7 @@ export interface ArchiveProxyOptions {
 }
 
 /** The catalog and the sweep need heap for many partitions and objects. */
-const rings = { requestBytes: 4 << 20, writesBatches: true, replyBytes: 1 << 20, moreHeapBytes: 768 << 20 }
+const rings = { requestBytes: 4 << 20, writesBatches: true, replyBytes: 4 << 20, moreHeapBytes: 768 << 20 }
 const subject = 'archive'
 const leaderCheckMs = 250
 const manageTimeoutMs = 25_000

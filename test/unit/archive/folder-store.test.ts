@@ -15,6 +15,7 @@ import {
 } from 'node:fs'
 import { join } from 'node:path'
 import { expect } from 'chai'
+import { Lease } from '#core/base/bytes/lease.js'
 import { FileGate } from '#workers/archive/stores/file-gate.js'
 import { folderError } from '#workers/archive/stores/folder-store.js'
 import { openStore } from '#workers/archive/stores/open-store.js'
@@ -104,6 +105,17 @@ describe('a store in a folder', () => {
     await failureOf(keysOf(store, 'a/b/'))
     await failureOf(store.delete('a'))
     expect(seen).to.deep.equal(['put true 3', 'get true 2', 'list true 0', 'list false 0', 'delete false 0'])
+  })
+
+  it('reads into leased memory while it reports', async () => {
+    const store = openStore(join(root, 'leased'), 'archiveUrl', () => undefined)
+    const bytes = Buffer.alloc(600_000, 7)
+    await store.put('a/b', [bytes])
+    const lease = new Lease()
+    const first = await store.get('a/b', undefined, lease)
+    lease.end()
+    const second = await store.get('a/b', undefined, lease)
+    expect([second!.buffer === first!.buffer, bytes.equals(second!)]).to.deep.equal([true, true])
   })
 })
 

@@ -9,6 +9,7 @@ import { dirname, join, resolve } from 'node:path'
 import type { Lease } from '#core/base/bytes/lease.js'
 import type { ByteRange, ObjectStore, Urgency } from '#core/archive/object-store.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { dropCachedPages } from '../../shared/drop-cached-pages.js'
 import { FileGate, type FileWork } from './file-gate.js'
 import type { Warn } from './pod-role.js'
 import { checkKey, checkPrefix, Denial, isKey, maxObjectBytes, unavailable } from './store-rules.js'
@@ -36,6 +37,8 @@ const temporaryName = /^\.tmp-[\da-f]{24}$/
 /** Far longer than any write, because the file server's clock may differ from ours. */
 const leftoverAgeMs = 24 * 3_600_000
 const entriesPerRead = 1024
+/** Such an object leaves the page cache once it is read. Otherwise each backup would push out what readers need. */
+const uncachedBytes = 512 << 10
 const sparingBytes = 256 << 10
 /** On a disk with slow syncs, the rest of an object is written at once. Otherwise it might miss its deadline. */
 const maxSparingMs = 500
@@ -95,7 +98,9 @@ export class FolderStore implements ObjectStore {
     return this.run(`read ${key}`, async () => {
       const file = await unlessMissing(open(join(this.url, key), 'r'))
       try {
-        return file && (await readRange(file, range, lease))
+        const bytes = file && (await readRange(file, range, lease))
+        if (range === undefined && (bytes?.length ?? 0) >= uncachedBytes) dropCachedPages(file!.fd)
+        return bytes
       } finally {
         await file?.close()
       }

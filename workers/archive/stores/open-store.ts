@@ -48,10 +48,10 @@ function observed(store: ObjectStore, onRequest: OnRequest): ObjectStore {
         () => store.put(key, parts, urgency),
         () => sizeOf(parts),
       ),
-    get: (key, range) =>
+    get: (...args) =>
       timed(
         'get',
-        () => store.get(key, range),
+        () => store.get(...args),
         (bytes) => bytes?.length ?? 0,
       ),
     delete: (key) =>
