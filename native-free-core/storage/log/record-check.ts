@@ -189,7 +189,9 @@ export class RecordCheck {
   }
 
   private int32(bytes: Uint8Array, at: number, end: number): number {
-    const zigzag = this.longVarint32(bytes, at, end)
+    let zigzag = at < end ? bytes[at]! : 128
+    if (zigzag < 128) this.after = at + 1
+    else zigzag = this.longVarint32(bytes, at, end)
     return (zigzag >>> 1) ^ -(zigzag & 1)
   }
 
