@@ -48,6 +48,7 @@ import type { Account } from './fair/account.js'
 import type { Registry } from './schemas/registry.js'
 import { SchemaChecks } from './schemas/schema-checks.js'
 import type { BatchCheck, CheckedBatch } from './workers/schema-messages.js'
+import { RecentFetches } from './http/records/recent-fetches.js'
 import { LetterCounts } from './queues/letter-counts.js'
 import { Queues } from './queues/queues.js'
 import { Pipeline } from './pipeline/pipeline.js'
@@ -114,6 +115,7 @@ export class BaseServices<Context extends BaseOperationContext = BaseOperationCo
   readonly transactionalWrites: TransactionalWrites
   readonly letterCounts: LetterCounts = new LetterCounts(this)
   private usedQueues: Queues | undefined
+  private usedRecentFetches: RecentFetches | undefined
 
   constructor(context: Context) {
     this.context = context
@@ -154,6 +156,10 @@ export class BaseServices<Context extends BaseOperationContext = BaseOperationCo
 
   get queues(): Queues {
     return (this.usedQueues ??= new Queues(this))
+  }
+
+  get recentFetches(): RecentFetches {
+    return (this.usedRecentFetches ??= new RecentFetches(this.context.loop))
   }
 
   /** Authorizes first, so that the error doesn't reveal whether the topic exists. */

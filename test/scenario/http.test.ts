@@ -158,6 +158,18 @@ describe('the HTTP API', () => {
     expect(await bothWays(`${path}?limit=300`)).to.deep.equal([numbers(2000), numbers(2000)])
   })
 
+  it('pages through large batches for several readers at once, but not through deleted records', async () => {
+    const path = await topic('large', 4)
+    const values = numbers(6000).map((number) => `${number} \ufffd ä ${'x'.repeat(number % 300)}`)
+    const records = values.map((value, number) => ({ key: `${number}`, value, timestamp: startMs + number }))
+    await http.ok(`POST ${path}`, records)
+    const readers = await Promise.all([1000, 450, 130].map((limit) => bothWays(`${path}?limit=${limit}`)))
+    for (const found of readers.flat()) expect(found).to.deep.equal(values)
+    expect(await read(`${path}?limit=200`)).to.deep.equal(values.slice(0, 200))
+    await http.ok(`DELETE ${path}?before=${new Date(startMs + 500).toISOString()}`)
+    expect(await read(`${path}?limit=200`)).to.deep.equal(values.slice(500, 700))
+  })
+
   it('keeps pages small, and skips nothing, with large records, many partitions and disordered times', async () => {
     const path = await topic('wide', 70)
     const records = numbers(400).map((value) => ({ key: `${value}`, value, timestamp: startMs + ((value * 37) % 11) }))

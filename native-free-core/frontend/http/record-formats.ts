@@ -2,6 +2,7 @@
  * Records as JSON, in both directions. The front end provides this, because it needs the runtime's codecs.
  * Runs on: front-end threads. Touches: types only.
  */
+import type { OpenBatch } from '../queues/open-batch.js'
 import type { Caller } from '../requests/caller.js'
 import type { Call } from './call.js'
 import type { ReadEncoding } from '../requests/json-rules.js'
@@ -43,9 +44,12 @@ export interface RecordTexts {
   release(): void
 }
 
+/** The uncompressed batches whose checksums match, by position. Large ones have their records located. */
+export type SoundBatches = Map<number, OpenBatch | undefined>
+
 export interface TextOptions {
-  /** The batches stay unchanged until `release`, so they need no copy. */
-  readonly isLent?: boolean
+  /** Lends the batches, which then stay unchanged until `release`. All of their readers share it, and add to it. */
+  readonly soundBatches?: SoundBatches
   /** Only finds the records' offsets and times, which is far cheaper than making their texts. */
   readonly isBare?: boolean | undefined
   /** The default is the topic of the call's path. */
@@ -57,7 +61,7 @@ export interface TextOptions {
 }
 
 export interface RecordFormats {
-  /** Copies the batches. */
+  /** Copies the batches, unless they are lent. */
   read(call: Call, batches: Uint8Array, options: TextOptions): RecordTexts
   /** Parses one record or an array of them into `records`, which may be views on `json`. Throws INVALID_REQUEST. */
   parse(json: Uint8Array, nowMs: number, records: NewRecord[]): Sliced<void>

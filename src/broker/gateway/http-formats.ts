@@ -11,14 +11,17 @@ import type { RecordFormats, RecordTexts } from '#core/frontend/http/record-form
 import { sliceBytes } from '#core/base/queues/sliced.js'
 import { parseJobs, parseRecords } from './json-produce.js'
 import { JsonRecords } from './json-records.js'
+import { codecs } from './unpackers.js'
 
 export function httpFormats(turns: ThreadGate, config: BrokerConfig): RecordFormats {
+  codecs.prepare()
   return {
-    read(call, batches, { topic: name = call.params['topic']!, partition, offset, encoding, isBare, isLent }) {
+    read(call, batches, { topic: name = call.params['topic']!, partition, offset, encoding, isBare, soundBatches }) {
       const topic = call.services.context.cluster.image().topicByName(name)
       const unpacking = unpackingFor(call.services, call.account, config.maxFrameBytes)
-      const options = { offset, encoding, isBare, partition, maxBytes: jsonBytesOf(topic), unpacking, turns }
-      return textsOf(new JsonRecords(isLent ? batches : copyOfBytes(batches), options))
+      const maxBytes = jsonBytesOf(topic)
+      const options = { offset, encoding, isBare, soundBatches, partition, maxBytes, unpacking, turns }
+      return textsOf(new JsonRecords(soundBatches ? batches : copyOfBytes(batches), options))
     },
     parse: parseRecords,
     parseJobs,

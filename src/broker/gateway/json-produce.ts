@@ -12,6 +12,7 @@ import { exactInteger } from '#core/base/text/json-integer.js'
 import type { NewJob, NewRecord } from '#core/frontend/http/record-formats.js'
 import { invalid, JsonBytes, recordFields, type RequestFrame, scannerFor } from './json-requests.js'
 import { closeBrace, closeBracket, type JsonScanner, openBrace, openBracket } from '#core/base/text/json-scanner.js'
+import { codecs } from './unpackers.js'
 
 /** A builder that has grown beyond this is not kept. */
 const keptBuilderBytes = 2 << 20
@@ -43,6 +44,7 @@ export interface ProducedBatch {
 export function* readRecords(frame: RequestFrame, nowMs: number, maxBytes: number): Sliced<ProducedBatch> {
   const builder = spareBuilder?.reset() ?? new RecordBatchBuilder(16 * 1024)
   spareBuilder = undefined
+  codecs.prepare()
   let firstKey: Uint8Array | null = null
   yield* new RecordsReader(frame, nowMs, ({ key, value, timestampMs, headers }) => {
     if (builder.isEmpty) firstKey = key
@@ -71,20 +73,25 @@ function* parseBody(json: Uint8Array, formRemedy: string, readerOf: (text: JsonB
     const remedy = 'Send UTF-8, or name the encoding in Content-Type, such as "; charset=windows-1252".'
     throw new StreamBusError('INVALID_REQUEST', "the JSON isn't UTF-8", { remedy })
   }
-  const scanner = scannerFor(text.bytes)
-  if (!(scanner.skipSlice() ?? (yield* scanner.skipRest())) || !scanner.isAtEnd()) {
-    const { position } = scanner
-    throw invalid(`the JSON is broken at byte ${position}: ${text.shown(position, json.length) || 'it ends there'}`)
-  }
   try {
     yield* readerOf(text).readBody()
   } catch (error) {
+    // Broken JSON is the better explanation, wherever it is.
+    const scanner = scannerFor(text.bytes)
+    if (!(scanner.skipSlice() ?? (yield* scanner.skipRest())) || !scanner.isAtEnd()) {
+      const { position } = scanner
+      throw invalid(`the JSON is broken at byte ${position}: ${text.shown(position, json.length) || 'it ends there'}`)
+    }
     if (!StreamBusError.is(error)) throw error
     throw new StreamBusError(error.name, error.message, { remedy: formRemedy })
   }
 }
 
-/** The text must be valid JSON. */
+function requireSound(isSound: boolean): void {
+  if (!isSound) throw invalid('the JSON is broken')
+}
+
+/** For broken JSON, it throws an error that doesn't say where. */
 class RecordsReader {
   private readonly frame: JsonBytes
   private readonly nowMs: number
@@ -114,10 +121,12 @@ class RecordsReader {
 
   *readBody(): Sliced<void> {
     const { bytes } = this.frame
-    if (!this.scanner.over(bytes, 0, bytes.length).enter(openBrace)) return yield* this.readList(0, bytes.length)
-    this.scanner.over(bytes, 0, bytes.length)
-    if (!this.beginRecord()) yield* this.finishRecord()
-    this.append()
+    if (this.scanner.over(bytes, 0, bytes.length).enter(openBrace)) {
+      this.scanner.over(bytes, 0, bytes.length)
+      if (!this.beginRecord()) yield* this.finishRecord()
+      this.append()
+    } else yield* this.readList(0, bytes.length)
+    requireSound(this.scanner.isAtEnd())
   }
 
   *readRequest(frame: RequestFrame): Sliced<void> {
@@ -148,6 +157,7 @@ class RecordsReader {
       if (!this.beginRecord()) yield* this.finishRecord()
       this.append()
     }
+    requireSound(scanner.hasEnded)
     if (this.index < 0) throw invalid('produce: records is []; expected at least one record')
   }
 
@@ -165,7 +175,7 @@ class RecordsReader {
 
   private *finishRecord(): Sliced<void> {
     do {
-      yield* this.scanner.skipRest()
+      requireSound(yield* this.scanner.skipRest())
       this.endField()
     } while (!this.readFields())
   }
@@ -177,9 +187,12 @@ class RecordsReader {
       if (starts[field]! >= 0) throw this.refusal(allFields[field]!, 'occurs twice')
       starts[field] = scanner.position
       this.field = field
-      if (scanner.skipSlice() === undefined) return false
+      const isSound = scanner.skipSlice()
+      if (isSound === undefined) return false
+      requireSound(isSound)
       this.endField()
     }
+    requireSound(scanner.hasEnded)
     return true
   }
 
@@ -333,8 +346,11 @@ class RecordsReader {
 
   /** Returns a JSON string as UTF-8. The result is a view on the frame, unless the string contains escapes. */
   private bytesOf(field: number, start: number, end: number): Uint8Array {
-    const plain = this.frame.bytes.subarray(start + 1, end - 1)
-    if (plain.indexOf(backslash) < 0) return plain
+    const { bytes } = this.frame
+    // For a short key, a call into the runtime costs more than this loop.
+    let at = start
+    while (at < end && bytes[at] !== backslash) at++
+    if (at === end) return this.frame.range(start + 1, end - 1)
     const text = this.frame.stringAt(start, end)
     if (!/\p{Surrogate}/u.test(text)) return Buffer.from(text)
     throw this.refusal(allFields[field]!, 'holds half of a surrogate pair, which UTF-8 can not hold; send base64')

@@ -10,7 +10,8 @@ import { JsonScanner } from '#core/base/text/json-scanner.js'
 import { openStoredBatch, type Unpacking } from '#core/frontend/compression/stored-batch.js'
 import type { ReadEncoding } from '#core/frontend/requests/json-rules.js'
 import type { ThreadGate } from '#core/frontend/fair/thread-gate.js'
-import type { RecordText } from '#core/frontend/http/record-formats.js'
+import { OpenBatch } from '#core/frontend/queues/open-batch.js'
+import type { RecordText, SoundBatches } from '#core/frontend/http/record-formats.js'
 
 /** A part is returned once it reaches this size. */
 const partBytes = 256 * 1024
@@ -22,6 +23,8 @@ const smallBytes = 2048
 const recordWorkBytes = 100
 /** For longer strings, the escaped size is computed before memory is allocated. */
 const plainBytes = 64 * 1024
+/** To pass more records than this, it pays to locate all of a batch that will be read again. */
+const skippedRecords = 64
 const scanner = new JsonScanner(fixedLimits.jsonValueLevels)
 
 /** The expansion assumed until a batch's unpacked size is known. It is the highest ratio that gzip can reach. */
@@ -37,6 +40,7 @@ export interface ReadOptions {
   readonly partition?: number
   /** See TextOptions. */
   readonly isBare?: boolean | undefined
+  readonly soundBatches?: SoundBatches | undefined
   /** The maximum size of a record's text. */
   readonly maxBytes: number
   readonly unpacking: Unpacking
@@ -52,6 +56,8 @@ export class JsonRecords {
   private readonly head: string
   private readonly batch = new RecordBatchView()
   private reader = new RecordReader()
+  /** The reader's bytes. */
+  private text: Buffer | undefined
   /** The position of the current batch. */
   private position = 0
   private isOpen = false
@@ -106,16 +112,20 @@ export class JsonRecords {
   private open(): Promise<void> | undefined {
     const { batch, bytes, reader } = this
     batch.over(bytes, this.position)
-    if (batch.isControl) return this.close()
-    const { unpacking, turns } = this.options
+    if (batch.isControl || batch.lastOffset < this.nextOffset) return this.close()
+    const { unpacking, turns, soundBatches } = this.options
     if (batch.codec !== 0) {
+      this.text = undefined
       if (unpackedBytes >= fixedLimits.jsonUnpackedBytes) return turns.next(unpacking.account, 'records')
       this.hold(Math.min(unpacking.maxBytes, batch.sizeBytes * usualRatio))
     }
-    const unpacked = openStoredBatch(batch, unpacking)
+    const unpacked = soundBatches?.has(this.position) ? undefined : openStoredBatch(batch, unpacking)
     if (unpacked === undefined) {
-      reader.over(batch)
-      this.isOpen = true
+      try {
+        this.seek()
+      } catch (error) {
+        return this.giveUp(error)
+      }
     }
     return unpacked?.then(
       (records) => {
@@ -125,6 +135,19 @@ export class JsonRecords {
       },
       (error: unknown) => this.giveUp(error),
     )
+  }
+
+  /** Opens the current batch, which is sound and uncompressed. */
+  private seek(): void {
+    const { batch, bytes, position, nextOffset } = this
+    const { soundBatches } = this.options
+    let open = soundBatches?.get(position)
+    if (soundBatches !== undefined && nextOffset - batch.baseOffset > skippedRecords) {
+      open ??= new OpenBatch(new RecordBatchView(bytes, position))
+    }
+    soundBatches?.set(position, open)
+    this.reader = open?.readerFrom(nextOffset) ?? this.reader.over(batch)
+    this.isOpen = true
   }
 
   private hold(sizeBytes: number): void {
@@ -137,6 +160,7 @@ export class JsonRecords {
     if (this.unpackedBytes === 0) return
     this.hold(0)
     this.reader = new RecordReader()
+    this.text = undefined
     this.isOpen = false
   }
 
@@ -179,15 +203,13 @@ export class JsonRecords {
   private recordText(recordBytes: number): string {
     const { reader } = this
     const { encoding, maxBytes, partition } = this.options
-    const { offset, timestamp, key, value } = reader
+    const { offset, timestamp, keyStart, keyEnd, valueStart, valueEnd } = reader
+    const bytes = (this.text ??= Buffer.from(reader.bytes.buffer, reader.bytes.byteOffset, reader.bytes.length))
     try {
       if (recordBytes > maxBytes) throw tooLarge(maxBytes)
-      const isText = key === null || isUtf8(key)
-      const keyText = key === null ? 'null' : isText ? quoted(key, maxBytes) : base64(key, maxBytes)
-      const field = valueText(value, encoding, maxBytes)
-      const text =
-        `"offset":${offset},"timestamp":${timestamp},"key":${keyText},${isText ? '' : '"keyEncoding":"base64",'}` +
-        `"headers":${headersText(reader, maxBytes)},${partition === undefined ? field : oneLine(field, value)}}`
+      const key = keyStart < 0 ? 'null' : keyText(bytes, keyStart, keyEnd, maxBytes)
+      const value = valueText(bytes, valueStart, valueEnd, encoding, maxBytes, partition !== undefined)
+      const text = `"offset":${offset},"timestamp":${timestamp},"key":${key},"headers":${headersText(reader, maxBytes)},${value}}`
       if (text.length < maxBytes) return this.head + text
       throw tooLarge(maxBytes)
     } catch (error) {
@@ -198,12 +220,6 @@ export class JsonRecords {
 
 function joined(records: readonly RecordText[]): string | undefined {
   return records.length === 0 ? undefined : records.map(({ text }) => text).join(',')
-}
-
-/** In JSON text, a line break can only be white space, so replacing it is safe. */
-function oneLine(field: string, value: Uint8Array | null): string {
-  const hasBreak = (byte: number): boolean => Buffer.prototype.includes.call(value, byte)
-  return value !== null && (hasBreak(10) || hasBreak(13)) ? field.replace(/[\r\n]/g, ' ') : field
 }
 
 /** Returns the object without its first brace. */
@@ -242,19 +258,42 @@ function headersText(reader: RecordReader, maxBytes: number): string {
   return `${headers},"headerEncodings":{${encodings.join(',')}}`
 }
 
-/** Returns the fields `value` and `encoding`, in the requested encoding if the value allows it. */
-function valueText(value: Uint8Array | null, encoding: ReadEncoding, maxBytes: number): string {
-  if (value === null) return `"value":null,"encoding":"${encoding === 'base64' ? 'base64' : 'text'}"`
-  if (encoding === 'base64' || !isUtf8(value)) return `"value":${base64(value, maxBytes)},"encoding":"base64"`
-  if (encoding !== 'text' && isJson(value)) return `"value":${textOf(value)},"encoding":"json"`
-  // Control characters take six bytes each in a string.
-  const isTooLong = value.length > plainBytes && escapedBytes(value) > maxBytes
-  return isTooLong ? valueText(value, 'base64', maxBytes) : `"value":${JSON.stringify(textOf(value))},"encoding":"text"`
+/** Returns the value of `key`, followed by the field `keyEncoding` if it is in base64. */
+function keyText(bytes: Buffer, start: number, end: number, maxBytes: number): string {
+  const text = utf8Text(bytes, start, end)
+  if (text === undefined) return `${base64(bytes.subarray(start, end), maxBytes)},"keyEncoding":"base64"`
+  return end - start > plainBytes ? quoted(bytes.subarray(start, end), maxBytes) : JSON.stringify(text)
 }
 
-/** Whether the value can be embedded in a response unchanged. */
-function isJson(value: Uint8Array): boolean {
-  return scanner.over(value, 0, value.length).skipValue() && scanner.isAtEnd()
+/** Returns the fields `value` and `encoding`, in the requested encoding if the value allows it. */
+function valueText(
+  bytes: Buffer,
+  start: number,
+  end: number,
+  encoding: ReadEncoding,
+  maxBytes: number,
+  isOneLine: boolean,
+): string {
+  if (start < 0) return `"value":null,"encoding":"${encoding === 'base64' ? 'base64' : 'text'}"`
+  const text = encoding === 'base64' ? undefined : utf8Text(bytes, start, end)
+  if (text !== undefined && encoding !== 'text' && scanner.over(bytes, start, end).skipValue() && scanner.isAtEnd()) {
+    // In JSON text, a line break can only be white space, so replacing it is safe.
+    const hasBreak = isOneLine && (text.includes('\n') || text.includes('\r'))
+    return `"value":${hasBreak ? text.replace(/[\r\n]/g, ' ') : text},"encoding":"json"`
+  }
+  // Control characters take six bytes each in a string.
+  if (text === undefined || (end - start > plainBytes && escapedBytes(bytes.subarray(start, end)) > maxBytes)) {
+    return `"value":${base64(bytes.subarray(start, end), maxBytes)},"encoding":"base64"`
+  }
+  return `"value":${JSON.stringify(text)},"encoding":"text"`
+}
+
+/** Returns undefined unless the bytes are UTF-8. Short texts are decoded first, because that needs no view. */
+function utf8Text(bytes: Buffer, start: number, end: number): string | undefined {
+  const isShort = end - start <= smallBytes
+  if (!isShort && !isUtf8(bytes.subarray(start, end))) return undefined
+  const text = bytes.toString('utf8', start, end)
+  return isShort && text.includes('\ufffd') && !isUtf8(bytes.subarray(start, end)) ? undefined : text
 }
 
 function quoted(bytes: Uint8Array, maxBytes: number): string {

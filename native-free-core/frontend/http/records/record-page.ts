@@ -44,8 +44,8 @@ export async function readPage(call: Call, request: PageRequest, places: readonl
   const chosen = busiest(places, request)
   if (chosen.length === 0 && request.filter !== undefined) await checkFilter(call, request, places[0]!)
   const isPlanned = request.filter === undefined && (chosen.length - 1) * request.limit >= plannedFromRecords
-  const plan = isPlanned ? await collect(call, { ...request, isBare: true }, chosen) : undefined
-  const shares = plan && Map.groupBy(plan.records, ({ partition }) => partition)
+  const plan = isPlanned ? await planOf(call, { ...request, isBare: true }, chosen) : undefined
+  const shares = plan && sharesOf(plan)
   const wanted = chosen.filter(({ partition }) => shares?.has(partition) ?? true)
   const { records, reached } = await collect(call, request, wanted, (partition) => shares?.get(partition)!.length)
   // The plan has passed what holds no records in the other partitions.
@@ -55,6 +55,22 @@ export async function readPage(call: Call, request: PageRequest, places: readonl
     records: request.direction === 'forward' ? records : records.toReversed(),
     reached: { ...offsetsOf(places), ...Object.fromEntries(passed), ...reached },
   }
+}
+
+/** Partitions usually share a page evenly, so it first looks at only twice an even share of each. */
+async function planOf(call: Call, request: PageRequest, places: readonly Place[]): Promise<Page> {
+  const few = Math.ceil((2 * request.limit) / places.length)
+  const plan = await collect(call, request, places, () => few)
+  const mayLackSome =
+    few < request.limit &&
+    sharesOf(plan)
+      .values()
+      .some(({ length }) => length >= few)
+  return mayLackSome ? collect(call, request, places) : plan
+}
+
+function sharesOf({ records }: Page): Map<number, RecordText[]> {
+  return Map.groupBy(records, ({ partition }) => partition)
 }
 
 /** Returns the nearest records first, and how far it got in the partitions that it had time for. */

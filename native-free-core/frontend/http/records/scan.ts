@@ -4,6 +4,7 @@
  */
 import type { Block } from '#core/base/bytes/block-pool.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { rowOf } from '../../auth/authorize.js'
 import { fetch } from '../../operations/fetch.js'
 import type { TopicImage } from '#core/cluster/metadata/metadata-image.js'
 import type { Call } from '../call.js'
@@ -29,6 +30,7 @@ export interface Step {
   readonly nextOffset: number
 }
 
+const fetchRow = rowOf('Fetch')
 const fetchBytes = 128 * 1024
 /** How long this broker's copy may take to catch up with the leader. */
 const catchUpMs = 5000
@@ -57,11 +59,17 @@ async function* filtered(call: Call, range: Range): AsyncGenerator<Step> {
 }
 
 async function* fetched(call: Call, range: Range): AsyncGenerator<Step> {
+  const { partition, encoding, isBare } = range
+  const { recentFetches, admission } = call.services
+  const { partitionId } = range.topic.partitions[partition]!
   for (let offset = range.fromOffset; ;) {
-    const block = await fetchBlock(call, range, offset)
-    const { partition, encoding, isBare } = range
-    const options = { partition, offset, encoding, isBare, isLent: true }
-    const texts = call.formats.read(call, block.bytes.subarray(block.start, block.end), options)
+    if (call.isClosed) throw requestEnded()
+    admission.rights.requireForPartition(call, fetchRow, partitionId)
+    const found =
+      recentFetches.find(partitionId, offset) ??
+      recentFetches.add(partitionId, offset, await fetchBlock(call, range, offset))
+    const { bytes, soundBatches } = found
+    const texts = call.formats.read(call, bytes, { partition, offset, encoding, isBare, soundBatches })
     try {
       for (let isOver = false; !isOver;) {
         const records = await texts.next(Math.min(range.limit, range.belowOffset - offset))
@@ -71,13 +79,12 @@ async function* fetched(call: Call, range: Range): AsyncGenerator<Step> {
       }
     } finally {
       texts.release()
-      call.services.context.router.blocks.release(block)
+      recentFetches.release(found)
     }
   }
 }
 
 function fetchBlock(call: Call, { topic, partition }: Range, offset: number): Promise<Block> {
-  if (call.isClosed) throw requestEnded()
   const { services } = call
   const { router } = services.context
   const { partitionId } = topic.partitions[partition]!
