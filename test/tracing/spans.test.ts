@@ -12,6 +12,7 @@ import { TestCluster, until } from '../support/cluster-fixture.js'
 import { HttpClient } from '../support/http-client.js'
 import { JsonSocket } from '../support/json-socket.js'
 import { KafkaFixture } from '../support/kafka-fixture.js'
+import { hasProduceSockets, socketBatches } from '../support/produce-sockets.js'
 import { batchWith, malformedParentsOf, newTrace, parentSpanId, setUpOpenTelemetry } from '../support/tracing.js'
 import { type Collector, type SeenSpan, startCollector } from './collector.js'
 
@@ -47,7 +48,10 @@ describe('spans at the collector', () => {
     topic = `t-${traceId}`
     await client.admin().createTopic({ name: topic, partitions: 1, configs: { 'key.index': 'latest' } })
   })
-  afterEach(() => undo?.())
+  afterEach(async () => {
+    await undo?.()
+    undo = undefined
+  })
 
   async function instrument(): Promise<void> {
     undo = await setUpOpenTelemetry(new OTLPTraceExporter({ url: `${collector.endpoint}/v1/traces` }))
@@ -81,6 +85,23 @@ describe('spans at the collector', () => {
     })
     expect(span.resource).to.include({ 'service.name': 'streambus', 'deployment.environment.name': 'test' })
     expect(span.startMs).to.be.within(performance.timeOrigin, span.endMs)
+  })
+
+  it('describe each record that comes through a data socket once', async function () {
+    if (!hasProduceSockets) return this.skip()
+    const threads = { frontEnd: 'ws', networkThreads: 2, kafkaPort: -1 }
+    const busy = await KafkaFixture.start({ ...threads, tracingEndpoint: collector.endpoint })
+    const writer = await connect(busy.broker.url)
+    undo = () => writer.close().then(() => busy.broker.close())
+    await writer.admin().createTopic({ name: topic, partitions: 1 })
+    const producer = writer.producer({ lingerMs: 0 })
+    const offsets: number[] = []
+    await until('many batches took the socket', async () => {
+      const record = { topic, value: Buffer.alloc(300_000), headers: { traceparent } }
+      offsets.push((await producer.send(record)).offset)
+      return (await busy.metric(socketBatches)) > 10
+    })
+    expect((await collector.spansOf(traceId, offsets.length)).map(outcomeOf)).to.have.members(offsets)
   })
 
   it('form one trace from our producer through the broker to our consumer', async () => {
