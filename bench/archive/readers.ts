@@ -28,7 +28,7 @@ export async function measureTiered(stage: Stage, sizeMiB: number): Promise<Figu
   await fillTiered(broker, 'cold', sizeMiB + localMiB)
   const names = (await objectsOf(store)).filter((name) => !earlier.has(name))
   await runTool('sync', [])
-  // This pass also picks out the chunks, and warms the store up for both readers.
+  // This pass picks out the chunks, and warms a bucket up for both readers. A folder keeps no chunk in the page cache.
   const chunks: string[] = []
   for (const name of names) if ((await store.get(name))!.length > 7 * MiB) chunks.push(name)
   await read(broker, 'warm', warmUpMiB - localMiB)

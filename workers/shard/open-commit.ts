@@ -43,6 +43,8 @@ const noTopic = new Uint8Array(16)
 export class OpenCommit {
   /** Wall-clock time, for comparing with record timestamps. */
   nowMs = 0
+  /** For append times. A record may have been sent after `nowMs`, which is when the turn began. */
+  clock = { timeMs: (): number => this.nowMs }
   /** Monotonic time, for all timeouts. */
   steadyMs = 0
   readonly completions = new Completions()

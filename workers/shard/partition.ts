@@ -348,7 +348,8 @@ export class Partition {
     const { commit, gate } = this.shard
     const { bytes, view, at, lengthBytes } = batch
     if (this.config.access !== 'open' && !isCopied(view, at, lengthBytes)) return this.closedCode
-    const problem = admitBatch(bytes, view, at, lengthBytes, this.config, commit.nowMs, batch, this.keyRules)
+    const nowMs = this.config.hasAppendTimes ? commit.clock.timeMs() : commit.nowMs
+    const problem = admitBatch(bytes, view, at, lengthBytes, this.config, nowMs, batch, this.keyRules)
     if (problem !== 0) return problem
     if (this.config.takesCopies && batchBaseOffset(view, at) !== this.logEndOffset) return refusalCode('misplaced')
     const isClosed = batch.serial >= 0 && commit.steadyMs < this.closedToTransactionsUntilMs

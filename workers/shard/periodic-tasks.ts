@@ -75,7 +75,7 @@ export class PeriodicTasks {
     this.clock = openBrokerClock(settings.clock)
     // Only shard 0 logs this, because all shards see the same jump.
     if (settings.shard === 0) this.clock.onJump = (jumpMs) => this.warn(jumpText(jumpMs))
-    opened.shard.streams.clock = this.clock
+    opened.shard.streams.clock = opened.shard.commit.clock = this.clock
     this.pinAtMs = nowMs + pinDelayMs
     this.trimAtMs = nowMs + trimDelayMs
     this.nextCompactionMs = nowMs + this.compactionIntervalMs

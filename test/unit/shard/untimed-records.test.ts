@@ -121,6 +121,17 @@ describe('records without a usable timestamp', () => {
     expect(log.oldestTimestamp).to.be.within(sentMs, sentMs + 1000)
   })
 
+  it('get the time of their arrival with LogAppendTime, even if the turn began earlier', () => {
+    const topic = new CompactingTopic(1, { ...retained, 'message.timestamp.type': 'LogAppendTime' })
+    const { shard } = topic.broker.shards[0]!
+    const arrivalMs = topic.broker.nowMs + 5000
+    shard.commit.clock = { timeMs: () => arrivalMs }
+    send(topic, -1)
+    topic.broker.stop()
+    topic.restart()
+    expect(topic.broker.shards[0]!.shard.partitions.get(topic.partitionId)!.log.oldestTimestamp).to.equal(arrivalMs)
+  })
+
   it('pass message.timestamp.before.max.ms only with -1', () => {
     const topic = new CompactingTopic(1, { 'message.timestamp.before.max.ms': minutes(1) })
     expect([send(topic, -1), send(topic, -2)]).to.deep.equal([0, errorTable.INVALID_TIMESTAMP.code])
