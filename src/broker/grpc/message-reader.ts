@@ -7,6 +7,7 @@ import type { BlockPool } from '#core/base/bytes/block-pool.js'
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { requestEnded } from '#core/frontend/http/request-body.js'
+import { noteFreshBytes } from '../process/young-generation.js'
 import { PooledBytes } from './pooled-bytes.js'
 import { malformed } from './records/protobuf.js'
 
@@ -44,7 +45,10 @@ export class MessageReader {
     this.stream = stream
     this.maxBytes = maxBytes
     this.onHeld = onHeld
-    stream.on('data', (chunk: Buffer) => this.take(chunk))
+    stream.on('data', (chunk: Buffer) => {
+      noteFreshBytes(chunk.length)
+      this.take(chunk)
+    })
     stream.on('end', () => {
       // Node.js also emits this for a broken stream, which must not pass for a client that has finished.
       if (stream.aborted || stream.closed || stream.destroyed) this.failure ??= requestEnded()
