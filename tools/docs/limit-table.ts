@@ -841,6 +841,12 @@ test: 'unit/http/http-api.test.ts > frees the seat',
       effect: 'The rest follows on the next pages.',
       test: 'scenario/http.test.ts > keeps pages small',
     },
+    {
+      what: 'Batches that are kept for the next pages',
+      limit: `${bytes(fixedLimits.httpKeptBatchBytes)}, for up to a second`,
+      effect: 'The oldest are read again when they are needed.',
+      test: 'unit/http/recent-fetches.test.ts > keeps a bounded amount',
+    },
   ],
   'Subscriptions': [
     {

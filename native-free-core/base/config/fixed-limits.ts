@@ -57,6 +57,8 @@ export const fixedLimits = {
   httpPageBytes: KiB * KiB,
   httpPagePartitions: 64,
   httpPageMs: 2000,
+  /** Recently fetched batches that all pages share. */
+  httpKeptBatchBytes: 16 * KiB * KiB,
   /** A longer resume token is sent only in the body, because nginx refuses a response whose headers exceed 4 KiB. */
   httpHeaderTokenCharacters: 2000,
   /** The bad records that the refusal of one batch names. */

@@ -5,12 +5,12 @@
  */
 import type { Block } from '#core/base/bytes/block-pool.js'
 import { Lease } from '#core/base/bytes/lease.js'
+import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import { RecordBatchView } from '#core/storage/log/record-batch.js'
 import type { EventLoop } from '../../event-loop.js'
 import type { SoundBatches } from '../record-formats.js'
 
 const leastBytes = 32 * 1024
-const maxBytes = 16 << 20
 /** Records that compaction has just removed may still be returned for up to twice this time. */
 const sweepMs = 500
 
@@ -60,7 +60,7 @@ export class RecentFetches {
     fetched.userCount++
     this.kept.push(fetched)
     this.sizeBytes += bytes.length
-    while (this.sizeBytes > maxBytes) this.dropOldest()
+    while (this.sizeBytes > fixedLimits.httpKeptBatchBytes) this.dropOldest()
     this.sweepSoon()
     return fetched
   }
