@@ -671,10 +671,10 @@ spec:
         seccompProfile: { type: RuntimeDefault }
       containers:
         - name: operator
-          image: "streambus:0.30.0"
+          image: "streambus:0.30.1"
           args:
             - operator
-            - "--broker-image=streambus:0.30.0"
+            - "--broker-image=streambus:0.30.1"
           env:
             # The operator allocates little, so a small young generation saves memory at no cost.
             - { name: NODE_OPTIONS, value: --max-semi-space-size=2 }

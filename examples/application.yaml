@@ -33,7 +33,7 @@ spec:
   containers:
     - name: shop
       # Your program goes here. This one is the command line in the broker's image.
-      image: streambus:0.30.0
+      image: streambus:0.30.1
       command:
         - sh
         - -c

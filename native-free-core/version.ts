@@ -3,7 +3,7 @@
  * docs/upgrading.md agree.
  * Runs on: every thread, and browsers. Touches: nothing.
  */
-export const releaseVersion = '0.30.0'
+export const releaseVersion = '0.30.1'
 
 /** The oldest broker that the client connects to, and that a broker accepts as a peer. */
 export const oldestRelease = '0.26'

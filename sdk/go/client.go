@@ -19,7 +19,7 @@ import (
 )
 
 // Version is the release of this package.
-const Version = "0.30.0"
+const Version = "0.30.1"
 
 // A Client talks to one broker of a cluster at a time. It is safe for concurrent use.
 type Client struct {

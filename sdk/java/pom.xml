@@ -5,7 +5,7 @@
 
   <groupId>io.streambus</groupId>
   <artifactId>streambus</artifactId>
-  <version>0.30.0</version>
+  <version>0.30.1</version>
   <name>StreamBus for Java</name>
   <description>A client for the gRPC API of StreamBus</description>
   <licenses>

@@ -9,7 +9,7 @@ require (
 	go.opentelemetry.io/otel v1.48.0
 	go.opentelemetry.io/otel/exporters/otlp/otlptrace/otlptracehttp v1.48.0
 	go.opentelemetry.io/otel/sdk v1.48.0
-	streambus.example/streambus.git/sdk/go v0.30.0
+	streambus.example/streambus.git/sdk/go v0.30.1
 )
 
 require (

@@ -17,7 +17,7 @@ import java.util.function.Supplier;
 
 /** What all parts of a client share: its brokers, its threads, and the work that is open. */
 final class Connection {
-  static final String VERSION = "0.30.0";
+  static final String VERSION = "0.30.1";
   static final System.Logger LOG = System.getLogger("io.streambus");
 
   private static final long LEARNED_CONNECT_MS = 5000;
