@@ -209,7 +209,8 @@ export class JsonRecords {
       if (recordBytes > maxBytes) throw tooLarge(maxBytes)
       const key = keyStart < 0 ? 'null' : keyText(bytes, keyStart, keyEnd, maxBytes)
       const value = valueText(bytes, valueStart, valueEnd, encoding, maxBytes, partition !== undefined)
-      const text = `"offset":${offset},"timestamp":${timestamp},"key":${key},"headers":${headersText(reader, maxBytes)},${value}}`
+      const headers = headersText(reader, maxBytes)
+      const text = `"offset":${offset},"timestamp":${timestamp},"key":${key},"headers":${headers},${value}}`
       if (text.length < maxBytes) return this.head + text
       throw tooLarge(maxBytes)
     } catch (error) {

@@ -24,7 +24,7 @@ describe('a body of JSON records', () => {
       const seen = new Set<string>()
       for (let at = Math.max(0, name === 'long' ? body.length - 25 : 0); at <= body.length; at++) {
         const [head, tail] = [body.slice(0, at), body.slice(at)]
-        const added = [...',:"{}[]1 '].map((one) => head + one + tail)
+        const added = ',:"{}[]1 '.split('').map((one) => head + one + tail)
         for (const text of [head, head + tail.slice(1), ...added]) {
           const outcome = outcomeOf(() => runAtOnce(parseRecords(Buffer.from(text), 0, [])))
           expect(outcome === 'broken', text.slice(-200)).to.equal(outcomeOf(() => JSON.parse(text)) === 'broken')
